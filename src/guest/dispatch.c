@@ -10,7 +10,7 @@
  *          +--> answered here, or taken back for home or a handler ----------------> NONE
  *          |                       REPLY
  *   NONE --+--> AT_HOME -----------------------------------------------------------> NONE
- *          +--> PUT_OFF, NEEDS_CONTENT, NEEDS_TURN: held, then decided anew -------> NONE
+ *          +--> PUT_OFF, NEEDS_CONTENT, NEEDS_TURN, AWAITS: held, decided anew ----> NONE
  *          `--> WAITS_HERE --- the thread's next call -----------------------------> NONE
  */
 #include "dispatch.h"
@@ -173,6 +173,7 @@ static const struct handler {
     [SYSC_IS_SEND_SIGNAL] = {.forward = forward_signal},
     [SYSC_IS_MAP] = {.forward = forward_map, .finish = agent_map_end},
     [SYSC_IS_BARRIER] = {.forward = barriers_call, .finish = finish_barrier},
+    [SYSC_IS_EPOLL_WAIT] = {.finish = loans_finish_wait},
     [SYSC_IS_FUTEX] = {.serve = fetch_futex_word},
     [SYSC_IS_SLEEP] = {.serve = sleep_call},
     [SYSC_IS_RESTART] = {.serve = sleep_call},
@@ -311,7 +312,18 @@ static int keep_order(struct guest_thread *g, const struct seccomp_notif *req)
 	return r < 0 ? r : CALL_WAITS;
 }
 
-static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req)
+/* The thread stops as if it had been in the call at home. */
+static int interrupt_call(struct guest_thread *g, const struct seccomp_notif *req, bool awaited)
+{
+	int r;
+
+	g->settled = awaited ? loans_interrupt(g) : agent_code_of_wait(req);
+	r = agent_take_back(g, req->id);
+	return r < 0 ? r : CALL_WAITS;
+}
+
+/* awaited: it has been held for a channel. The loans then decide whether a signal ends it. */
+static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req, bool awaited)
 {
 	const struct handler *h = &handlers[call_is(req)];
 	int r;
@@ -328,6 +340,8 @@ static int dispatch_call(struct guest_thread *g, const struct seccomp_notif *req
 	cache_note_call(g, req);
 	if (r == CALL_PASSES)
 		r = loans_serve(g, req);
+	if (r == CALL_PASSES && awaited && signals_wait(g))
+		r = interrupt_call(g, req, true);
 	if (r == CALL_PASSES)
 		r = cache_serve(g, req);
 	if (r == CALL_PASSES && h->serve)
@@ -386,7 +400,7 @@ static int take_compat_call(struct guest_thread *g, const struct seccomp_notif *
 void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 {
 	struct guest_thread *g = thread_find(a, (pid_t)req->pid);
-	bool signalled;
+	bool signalled, awaited;
 	int r;
 
 	if (fault_point(FAULT_GUEST_CALL) < 0)
@@ -413,14 +427,14 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 	}
 	if (g->reissue.nr != (unsigned)req->data.nr || g->reissue.place == REISSUE_HERE)
 		g->reissue.place = REISSUE_NONE;
-	signalled = signals_wait(g) && !read_goes_first(g);
+	awaited = g->call.phase == CALL_AWAITS;
+	signalled = signals_wait(g) && !awaited && !read_goes_first(g);
 	g->call.phase = CALL_NONE;
 	if (a->freeze || a->home_asked || signalled) {
-		g->settled = agent_code_of_wait(req);
-		r = agent_take_back(g, req->id);
+		r = interrupt_call(g, req, awaited);
 	} else {
 		stats_begin(a, req);
-		r = dispatch_call(g, req);
+		r = dispatch_call(g, req, awaited);
 		if (r >= 0)
 			r = stats_end(g);
 	}
@@ -465,7 +479,8 @@ void agent_take_waiting(struct agent *a)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
-		if (g->call.phase == CALL_NEEDS_CONTENT || g->call.phase == CALL_NEEDS_TURN)
+		if (g->call.phase == CALL_NEEDS_CONTENT || g->call.phase == CALL_NEEDS_TURN ||
+		    g->call.phase == CALL_AWAITS)
 			agent_take_held(g);
 	}
 }

@@ -153,7 +153,9 @@ int call_begin(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	call_count(s, &m);
-	loans_note_call(d);
+	r = loans_note_call(d);
+	if (r < 0)
+		return r;
 	if (call_is(&m) == SYSC_IS_SIGACTION)
 		signals_forget_action(s, m.args[0]);
 	if (call_is(&m) == SYSC_IS_SIGSTACK)

@@ -88,10 +88,16 @@ static int child_grows(struct shepherd *s, const uint8_t *body, size_t n)
 	return r < 0 ? r : shepherd_send(s);
 }
 
+/* At the end, what goes through a channel must find all that was written earlier. */
+static int loan_news(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+{
+	return s->state == SHEPHERD_ENDS && !loans_are_awaited(s) ? 0 : loans_message(s, h, body);
+}
+
 enum { RUNS = 1 << SHEPHERD_RUNS, MOVES = 1 << SHEPHERD_MOVES, ENDS = 1 << SHEPHERD_ENDS };
 
-/* What the host may send, in which states, and who handles it. A shepherd that ends only looks after children that are
- * being born, and drops all else. */
+/* What the host may send, in which states, and who handles it. A shepherd that ends only looks after channels, and
+ * children that are being born, and drops all else. */
 static const struct message {
 	enum wire_type type;
 	unsigned states;
@@ -111,11 +117,13 @@ static const struct message {
     {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas},
     {WIRE_PRECOPY_PAGES, RUNS | MOVES, precopy_pages},
     {WIRE_PRECOPY_PART, RUNS | MOVES, precopy_part},
-    {WIRE_LOAN_RETURN, RUNS | MOVES, .whole = loans_message},
-    {WIRE_LOAN_SYNC, RUNS | MOVES, .whole = loans_message},
-    {WIRE_PIPE_TAKEN, RUNS | MOVES, .whole = loans_message},
-    {WIRE_PIPE_WRITE, RUNS | MOVES, .whole = loans_message},
-    {WIRE_FILE_WRITE, RUNS | MOVES, .whole = loans_message},
+    {WIRE_LOAN_RETURN, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_LOAN_SYNC, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_CHANNEL_TAKEN, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_CHANNEL_BYTES, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_CHANNEL_UNREAD, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_FILE_WRITE, RUNS | MOVES | ENDS, .whole = loan_news},
+    {WIRE_WATCH_ASK, RUNS | MOVES, .whole = loans_message},
     {WIRE_FILE_ASK, RUNS | MOVES, .whole = loans_message},
     {WIRE_FILE_GUESS, RUNS | MOVES, .whole = loans_message},
     {WIRE_FILE_SERVED, RUNS | MOVES, .whole = loans_message},
@@ -155,7 +163,6 @@ static const struct message {
 
 static int handle_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
 {
-	loans_note_message(s, h->type);
 	if (next_host_pass_on(s, h, body))
 		return 1;
 	for (size_t i = 0; i < ARRAY_SIZE(messages); i++) {

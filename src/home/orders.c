@@ -178,6 +178,7 @@ void shepherd_say_status(struct shepherd *s)
 							       .brought_home = s->counts[i].brought_home};
 	}
 	m.counts = (struct wire_list){.items = counts, .count = n};
+	loans_say_channels(s);
 	buf_init(&b, MESSAGE_MAX);
 	s->status_due = wire_helper_status_encode(&m, &b) == 0 && !shepherd_say_if_room(s, &b);
 	buf_release(&b);
@@ -504,6 +505,7 @@ static const struct order {
     {WIRE_HELPER_MOVE, note_move},
     {WIRE_HELPER_TRACE_ON, set_trace},
     {WIRE_HELPER_SAY_SERVED, stats_wanted},
+    {WIRE_HELPER_SAY_CHANNELS, stats_channels_wanted},
     {WIRE_HELPER_SAY_SPEED, want_speed},
     {WIRE_HELPER_SAY_SILENCE, want_silence},
     {WIRE_HELPER_SAY_WRITES_LOST, want_writes_lost},

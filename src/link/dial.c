@@ -39,6 +39,15 @@ void dial_forget(struct dial *d)
 	free(d);
 }
 
+void dial_abandon(struct dial *d)
+{
+	if (!d)
+		return;
+	d->watch = d->deadline = NULL;
+	link_forget(take_ptr(d->link));
+	dial_forget(d);
+}
+
 static void finish(struct dial *d, struct link *l, const struct err *e)
 {
 	dial_fn fn = d->fn;

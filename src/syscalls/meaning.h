@@ -12,6 +12,7 @@
 enum sysc_meaning {
 	SYSC_IS_OTHER,
 	SYSC_IS_OPEN, /* opens a path, and returns the descriptor */
+	SYSC_IS_MAKE, /* returns the descriptor of a new socket or epoll set */
 	SYSC_IS_CLOSE,
 	SYSC_IS_CLOSE_RANGE,
 	SYSC_IS_DUP, /* returns a copy of its descriptor, at a free number */
@@ -43,6 +44,8 @@ enum sysc_meaning {
 	SYSC_IS_TAKE_DESCRIPTORS, /* may get some from another process */
 	SYSC_IS_SEND_MESSAGE, /* may send descriptors in the message that it points to */
 	SYSC_IS_SEND_MESSAGES,
+	SYSC_IS_EPOLL_CTL,
+	SYSC_IS_EPOLL_WAIT, /* with a timeout in milliseconds */
 	SYSC_IS_CLONE, /* makes a thread or a process, by the flags in its first argument */
 	SYSC_IS_FORK, /* any other call for that; home gets it as a CLONE */
 	SYSC_IS_EXEC,

@@ -3,7 +3,7 @@ syscalls_c = custom_target('syscalls-table',
   output : 'syscalls_table.c',
   command : [python, '@INPUT0@', '@INPUT1@', '--c', '@OUTPUT@'])
 syscalls_lib = static_library('syscalls', syscalls_c,
-  'covered.c', 'decode.c', 'filter.c', 'lookup.c', 'question.c', 'request.c', 'rest.c', 'segment.c', 'symbols.c',
+  'covered.c', 'decode.c', 'exchange.c', 'filter.c', 'lookup.c', 'question.c', 'request.c', 'rest.c', 'segment.c', 'symbols.c',
   include_directories : [src_inc, include_directories('.')],
   dependencies : base_dep)
 syscalls_dep = declare_dependency(link_with : syscalls_lib, include_directories : src_inc, dependencies : base_dep)

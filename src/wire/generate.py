@@ -78,7 +78,7 @@ class Group:
 def senders_of(word, number):
     """`both` are the two ends of the connection, which the hundred of the number tells."""
     if word == "both":
-        ends = {1: ["peer"], 4: ["shepherd", "agent"], 5: ["shepherd", "agent"], 7: ["caller", "executor"]}
+        ends = {1: ["peer"], 4: ["shepherd", "agent"], 5: ["shepherd", "agent"], 6: ["shepherd", "agent"], 7: ["caller", "executor"]}
         if number // 100 not in ends:
             raise Bad("'both' is for peers and links")
         return ends[number // 100]

@@ -39,6 +39,9 @@ enum loan_tag {
 	LOAN_TAG_STAT, /* data: struct stat */
 	LOAN_TAG_IDENTITY, /* data: struct direct_id */
 	LOAN_TAG_ERROR, /* of flushing the file; -errno */
+	LOAN_TAG_CHANNEL, /* enum channel_type */
+	LOAN_TAG_ENTRIES, /* data: struct channel_entry of each */
+	LOAN_TAG_SERVED, /* calls that the host has answered by it */
 	LOAN_TAG__MAX
 };
 

@@ -16,6 +16,15 @@ bool loan_ends_at(enum loan_kind kind, unsigned events)
 	return ends[kind] & events;
 }
 
+bool loan_has_fd(const struct loan *l, int fd)
+{
+	for (unsigned i = 0; i < l->fds_n; i++) {
+		if (l->fds[i] == fd)
+			return true;
+	}
+	return false;
+}
+
 int loan_add(struct loan_table *t, struct loan *l)
 {
 	struct loan **v;
@@ -53,12 +62,8 @@ void loan_table_release(struct loan_table *t)
 struct loan *loan_by_fd(const struct loan_table *t, unsigned kinds, int fd)
 {
 	for (size_t i = 0; i < t->n; i++) {
-		struct loan *l = t->v[i];
-
-		for (unsigned k = 0; k < l->fds_n; k++) {
-			if (l->fds[k] == fd)
-				return kinds & LOANS_OF(l->kind) ? l : NULL;
-		}
+		if (loan_has_fd(t->v[i], fd))
+			return kinds & LOANS_OF(t->v[i]->kind) ? t->v[i] : NULL;
 	}
 	return NULL;
 }

@@ -21,7 +21,7 @@ enum loan_event {
 	LOAN_AT_SEEK = 1 << 2, /* or move it, */
 	LOAN_AT_CLOSE = 1 << 3, /* or close, replace or share the descriptor, */
 	LOAN_AT_EXIT = 1 << 4, /* or it ends the process */
-	LOAN_AT_SIGNAL = 1 << 5, /* or any other news that the guest has not just asked for */
+	LOAN_AT_FREEZE = 1 << 5, /* home asks for the image, whether or not the move succeeds */
 	LOAN_AT_FAULT = 1 << 6, /* an instruction fails */
 	LOAN_AT_TERM = 1 << 7, /* its time is over: FILE_TERM_NS of silence, or SIGNALS_TERM_NS */
 	LOAN_AT_TRIAL = 1 << 8, /* a file that was lent at its open() is not written at once */
@@ -69,6 +69,7 @@ static inline struct loan loan_of(enum loan_kind kind, uint32_t id, int fd) /* f
 	return (struct loan){.id = id, .kind = kind, .fd = fd, .fds_n = fd >= 0, .copy = -1};
 }
 
+bool loan_has_fd(const struct loan *l, int fd);
 bool loan_ends_at(enum loan_kind kind, unsigned events);
 /* -EEXIST: its id or one of its descriptors has a loan; -ENOMEM. */
 int loan_add(struct loan_table *t, struct loan *l) _must_check_;

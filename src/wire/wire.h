@@ -65,25 +65,6 @@ enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, 
 #define LONG_PART_BYTES WIRE_LONG_PART_CONTENT_MAX /* of each but the last */
 #define LONG_AHEAD (16 * LONG_PART_BYTES) /* asked for at a time: 10 Gb/s with a trip of 3 ms */
 
-#define PIPE_PAGE 4096U
-
-/* A write begins a new page of a pipe unless it fits into the last one, whose rest is then lost: fs/pipe.c. Any writes
- * take at most the sum of this, and one more page. */
-static inline uint64_t pipe_room_for(uint64_t bytes)
-{
-	uint64_t pages = (bytes + PIPE_PAGE - 1) / PIPE_PAGE + 1;
-
-	return 2 * bytes < pages * PIPE_PAGE ? 2 * bytes : pages * PIPE_PAGE;
-}
-
-/* The largest single write that takes no more. */
-static inline uint64_t pipe_write_within(uint64_t room)
-{
-	uint64_t pages = room / PIPE_PAGE;
-
-	return pages > 2 ? (pages - 1) * PIPE_PAGE : room / 2;
-}
-
 /* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
  * own. */
 #define FORK_MAY_BE_YOUNG 1U

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* In the place of src/guest/loan: a host that returns each loan at once. */
+#include "guest/core/answer.h"
 #include "guest/core/link.h"
 #include "guest/loan/loans.h"
 
@@ -23,21 +24,22 @@ struct loans *loans_after_fork(struct loans *of_maker)
 
 int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
-	struct wire_pipe_content content;
 	struct loan_grant m;
 	int r = 0;
 
 	if (h->type == WIRE_LOAN_GRANT && (r = loan_grant_read(&m, body, h->length)) == 0 && m.loan.id)
 		r = loan_put_return(link_out(a->link), m.loan.id, LOAN_NEVER, NULL);
-	if (h->type == WIRE_PIPE_CONTENT && (r = wire_pipe_content_decode(&content, body, h->length)) == 0 &&
-	    !content.at)
-		r = wire_pipe_taken_encode(&(struct wire_pipe_taken){.last = true}, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }
 
 int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m)
 {
 	return m->ret;
+}
+
+int loans_finish_wait(struct guest_thread *g, int64_t ret)
+{
+	return answer_value(g->a, g->call.id, ret);
 }
 
 #define NONE(type, name, ...)   \
@@ -53,6 +55,7 @@ NONE(int, loans_serve, struct guest_thread *g, const struct seccomp_notif *req)
 NONE(int, loans_serve_long, struct guest_thread *g, const struct seccomp_notif *req)
 NONE(int, loans_before_trip, struct agent *a, const struct seccomp_notif *req)
 NONE(int, loans_event, struct agent *a, enum loans_event event)
+NONE(int64_t, loans_interrupt, struct guest_thread *g)
 NONE(int, loans_go_on, struct agent *a)
 NONE(uint64_t, loans_signals, const struct agent *a)
 NONE(bool, loans_have_direct, const struct agent *a)

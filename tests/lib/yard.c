@@ -19,6 +19,7 @@
  * - direct no|yes|DIRECTORY...: [files] direct of all shepherds; at first YARD_DIRECT, or no
  * - compress 0|1: may new links compress? They may
  * - openers 0|1: do agents get openers? They do
+ * - short-cuts 0|1: do hosts reach each other? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> cost PID US: an agent says what a call takes
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
@@ -83,7 +84,7 @@ static struct {
 	char dir[200];
 	char fault[2][200], preload[2][200]; /* of agents and of shepherds */
 	char direct[200];
-	bool no_openers;
+	bool no_openers, no_short_cuts;
 	uint16_t port;
 	int64_t ahead_ns;
 	int listen_tcp;
@@ -520,6 +521,22 @@ static void forked(const uint8_t *body, size_t n, int fd)
 	c->watch = loop_add_fd(y.loop, fd, EPOLLIN, on_helper, c);
 }
 
+/* The agent that waits for a short cut gets its connection as that of a child does. */
+static void meet(int fd, const uint8_t *body, size_t n)
+{
+	const struct wire_helper_where where = {wire_str(y.no_short_cuts ? "" : "127.0.0.1"), y.port};
+	struct forked *f = forked_of(0);
+	struct wire_helper_meet m;
+	struct buf b = {0};
+
+	if (!f || wire_helper_meet_decode(&m, body, n) < 0)
+		return;
+	if (m.link_id)
+		*f = (struct forked){.fd = fd, .link_id = m.link_id};
+	else if (wire_helper_where_encode(&where, &b) == 0)
+		send_to(fd, &b, -1);
+}
+
 static void on_helper(void *arg, int fd, uint32_t events)
 {
 	struct connection *c = arg;
@@ -576,6 +593,9 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		break;
 	case WIRE_HELPER_OPENER:
 		start_opener(body, h.length, passed);
+		break;
+	case WIRE_HELPER_MEET:
+		meet(fd, body, h.length);
 		break;
 	case WIRE_HELPER_AGAIN: /* here links end with their connections */
 		(void)shutdown(fd, SHUT_RDWR);
@@ -704,6 +724,8 @@ static void command(char *line)
 		}
 	} else if (sscanf(line, "compress %63s", a) == 1) {
 		set_compress(*a != '0');
+	} else if (sscanf(line, "short-cuts %63s", a) == 1) {
+		y.no_short_cuts = *a == '0';
 	} else if (sscanf(line, "openers %63s", a) == 1) {
 		y.no_openers = *a == '0';
 	} else if (sscanf(line, "fault %63s %199s", a, b) == 2) {

@@ -41,6 +41,31 @@ static void print_calls(const json_t *calls)
 			     out_size(size, sizeof(size), bytes));
 }
 
+static const struct out_column channel_columns[] = {{"CHANNEL", true}, {"TYPE"}, {"PEER"}, {"ITS BYTES GO"}};
+
+static void print_channels(const json_t *channels)
+{
+	_cleanup_(out_table_release) struct out_table t = {.columns = channel_columns,
+							   .n = ARRAY_SIZE(channel_columns)};
+	const json_t *c;
+	size_t i;
+
+	json_array_foreach(channels, i, c)
+	{
+		_cleanup_free_ char *peer = out_safe(out_str(c, "peer")), *node = out_safe(out_str(c, "node"));
+		char fd[24], way[200] = "by way of home";
+
+		(void)snprintf(fd, sizeof(fd), "%.0f", out_num(c, "fd"));
+		if (node && json_object_get(c, "node"))
+			(void)snprintf(way, sizeof(way), "directly to process %.0f on %s", out_num(c, "pid"), node);
+		out_row(&t, (const char *const[]){fd, out_str(c, "type"), peer ? peer : "?", way});
+	}
+	if (t.rows) {
+		(void)printf("\n");
+		out_table_print(&t, stdout);
+	}
+}
+
 static void print_usage(const json_t *usage)
 {
 	char sent[24], received[24];
@@ -138,5 +163,6 @@ int verb_why(struct cli *cx)
 	print_last_home(reply);
 	print_usage(json_object_get(reply, "usage"));
 	print_calls(json_object_get(reply, "calls"));
+	print_channels(json_object_get(reply, "channels"));
 	return CLI_OK;
 }

@@ -10,6 +10,7 @@
 #include "spins.h"
 #include "threads.h"
 
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/clock.h"
@@ -27,24 +28,42 @@ static uint64_t guest_cpu_ns(struct agent *a)
 	return (uint64_t)used.tv_sec * NSEC_PER_SEC + (uint64_t)used.tv_nsec;
 }
 
-bool spins_note(struct guest_thread *g, int64_t ret)
+static bool note_poll(struct guest_thread *g, bool polls, int64_t ret)
 {
 	struct spins *all = &g->a->spins;
 	struct spin *s = &g->spin;
-	bool polls = sysc_polls(g->call.nr, g->call.args);
-	uint64_t cpu_ns;
+	uint64_t before = s->cpu_ns;
 
 	if (!polls || ret != 0) {
 		all->ended |= polls && ret > 0 && s->polls >= SPIN_POLLS;
 		s->polls = 0;
 		return false;
 	}
-	cpu_ns = guest_cpu_ns(g->a);
-	s->polls = cpu_ns && cpu_ns - s->cpu_ns <= GAP_NS ? s->polls + (s->polls < SPIN_POLLS) : 1;
-	s->cpu_ns = cpu_ns;
+	s->cpu_ns = guest_cpu_ns(g->a);
+	s->polls = s->cpu_ns && s->cpu_ns - before <= GAP_NS ? s->polls + (s->polls < SPIN_POLLS) : 1;
 	if (s->polls < SPIN_POLLS || !all->ended)
 		return false;
-	all->calls++;
-	all->ns += clock_mono_ns() - g->call.since_ns;
+	all->cpu_ns += s->cpu_ns - before;
+	return true;
+}
+
+bool spins_note(struct guest_thread *g, int64_t ret)
+{
+	if (!note_poll(g, sysc_polls(g->call.nr, g->call.args), ret))
+		return false;
+	g->a->spins.calls++;
+	g->a->spins.ns += clock_mono_ns() - g->call.since_ns;
+	return true;
+}
+
+bool spins_note_here(struct guest_thread *g, bool polls, int64_t ret)
+{
+	uint64_t last = g->spin.ns, cpu_before = g->spin.cpu_ns;
+
+	g->spin.ns = polls ? clock_mono_ns() : 0;
+	if (!note_poll(g, polls, ret))
+		return false;
+	last += g->spin.cpu_ns - cpu_before;
+	g->a->spins.ns += MIN(g->spin.ns - MIN(last, g->spin.ns), GAP_NS);
 	return true;
 }

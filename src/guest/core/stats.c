@@ -33,7 +33,7 @@
 struct served {
 	struct { /* the one at hand */
 		const struct seccomp_notif *req; /* NULL: none */
-		bool answered, passed;
+		bool answered, passed, spins;
 		enum served_by by;
 		int64_t ret;
 		uint64_t waited_ns; /* for content */
@@ -95,6 +95,11 @@ void stats_begin(struct agent *a, const struct seccomp_notif *req)
 void stats_directly(struct agent *a)
 {
 	a->served->call.by = SERVED_DIRECT;
+}
+
+void stats_spins(struct agent *a)
+{
+	a->served->call.spins = true;
 }
 
 void stats_answer(struct agent *a, uint64_t id, const struct answer *x)
@@ -231,7 +236,7 @@ int stats_end(struct guest_thread *g)
 	const struct sysc_row *row = s->call.answered && nr < SERVED_CALLS ? sysc_row(nr) : NULL;
 
 	count_wait(g, req->id);
-	if (!row || row->cls != SYSC_FORWARD)
+	if (!row || row->cls != SYSC_FORWARD || s->call.spins)
 		return 0;
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;

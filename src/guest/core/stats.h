@@ -12,6 +12,7 @@ void stats_forget_maker(struct agent *a); /* in the agent of a child */
 void stats_begin(struct agent *a, const struct seccomp_notif *req);
 void stats_answer(struct agent *a, uint64_t id, const struct answer *x);
 void stats_directly(struct agent *a); /* by a file that this node has itself; else it counts as kept */
+void stats_spins(struct agent *a); /* it is a part of a spin, and so does not count */
 int stats_end(struct guest_thread *g) _must_check_;
 /* The guest has read or written so much by a window, in calls that nobody has seen. */
 void stats_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);

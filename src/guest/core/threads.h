@@ -27,6 +27,7 @@ enum call_phase {
 	CALL_PUT_OFF, /* it is held until it may map a file or make a process: task/fork_lock.c */
 	CALL_NEEDS_CONTENT, /* it is held until more of a file has come: loan/file.c */
 	CALL_NEEDS_TURN, /* it is held behind another thread that reads by the same position */
+	CALL_AWAITS, /* it is held until a channel or a quiet descriptor has news: loan/held.c */
 	CALL_WAITS_HERE, /* this host's kernel waits until a point in time, or has done so: time/futex_timeout.c */
 	CALL_PHASE__MAX
 };
@@ -89,6 +90,25 @@ struct guest_until {
 	unsigned point; /* in the page of the clocks */
 };
 
+enum wait_stage {
+	WAIT_IS_HERE,
+	WAIT_PROBES, /* home makes it without waiting, and we go on with it afterwards */
+	WAIT_LEAVES, /* home makes what is left of it */
+};
+
+/* Its last read, write or wait that may have been held: loan/held.c, loan/waits.c */
+struct guest_wait {
+	uint64_t id; /* of the notification */
+	enum wait_stage stage;
+	bool held, probed; /* it has been */
+	int64_t code; /* what a signal makes of it; 0: it has not really waited, and is made again */
+	uint64_t since_ns, timeout_ns;
+	int64_t since_home; /* by the guest's monotonic clock; negative: not known */
+	uint64_t asked_ns; /* since when it waits for an answer of home; 0: it does not */
+	uint64_t tick; /* of the watches, when it began */
+	struct seccomp_notif whole; /* in WAIT_PROBES */
+};
+
 /* signal/mask.c */
 struct guest_mask {
 	enum { MASK_UNKNOWN, MASK_ASKED, MASK_SET, MASK_KNOWN } state; /* the middle two: when home has answered */
@@ -104,6 +124,7 @@ struct guest_thread {
 	struct agent_call call;
 	struct seccomp_notif held; /* the call that is held */
 	uint64_t held_done; /* bytes of it that the guest has */
+	struct guest_wait wait;
 	struct {
 		uint64_t id; /* of the notification of its last call */
 		uint64_t renewed; /* of the one by which it has made that call again: task/suspend.c; 0: none */

@@ -45,7 +45,7 @@ int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struc
 	if (t->at || t->flags || !(t->writes ? d->takes : t->reads && d->gives) ||
 	    !iovecs_of(a, req->data.args, t->vector, &p))
 		return 0;
-	r = t->writes && f->streak ? writes_serve(g, req, f, t) : 0; /* for a window */
+	r = t->writes && f->turn.streak ? writes_serve(g, req, f, t) : 0; /* for a window */
 	if (r != 0)
 		return r;
 	if (t->reads && d->gives == DEVICE_GIVES_END)

@@ -226,7 +226,7 @@ static bool is_small(const struct seccomp_notif *req, const struct guest_file *f
 	bool leased = f->loan.kind == LOAN_READ;
 
 	if (is == SYSC_IS_SEEK && !leased)
-		return f->written_at && req->data.args[2] <= SEEK_CUR;
+		return f->turn.written_at && req->data.args[2] <= SEEK_CUR;
 	if (is == SYSC_IS_SEEK || is == SYSC_IS_ISATTY || is == SYSC_IS_UNREAD)
 		return leased;
 	if (t.vector)
@@ -256,10 +256,11 @@ int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct l
 	if (f->direct >= 0 && t.reads) /* its lease is not home's */
 		epoch_note(a->epoch, EPOCH_EFFECT);
 	if (!is_small(req, f))
-		f->streak = 0;
-	else if (f->streak < OFTEN)
-		f->streak++;
-	r = f->streak == OFTEN || (f->streak >= 2 && f->size > f->position + LONG) ? windows_prepare(g, req) : 0;
+		f->turn.streak = 0;
+	else if (f->turn.streak < OFTEN)
+		f->turn.streak++;
+	r = f->turn.streak == OFTEN || (f->turn.streak >= 2 && f->size > f->position + LONG) ? windows_prepare(g, req)
+											     : 0;
 	return r != CALL_PASSES ? r : serve_call(g, req, f, &t);
 }
 

@@ -16,9 +16,7 @@
 #define FILES_MOST 512 /* each takes a descriptor of the shepherd; one that is read needs a ring besides */
 #define AT_MOST WINDOW_PLACE_END /* home judges a place beyond: a file of ext4 may end at 2 TiB */
 #define PLACE_UNKNOWN UINT64_MAX
-#define LOANS_FILES                                                                                 \
-	(LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN) | LOANS_OF(LOAN_DEVICE) | \
-	 LOANS_OF(LOAN_PIPE_OUT))
+#define LOANS_FILES (LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN) | LOANS_OF(LOAN_DEVICE))
 #define NEAR (64U << 10) /* so far a pread() may lie from the end of the one before, in a row */
 
 struct guest_device {
@@ -26,28 +24,29 @@ struct guest_device {
 	enum device_gives gives;
 };
 
+/* What decides whether a file or a channel gets a window. */
+struct turn {
+	unsigned streak; /* small calls in a row */
+	uint64_t written_at; /* loans.written behind its last write; 0: none has been answered */
+	bool in_window; /* the one for writing takes it, while that is open */
+};
+
 /* A loan of LOANS_FILES. */
 struct guest_file {
 	struct loan loan;
+	struct turn turn;
 	bool touched; /* home has made calls by the descriptor, which may have locked the file or moved a written one */
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
 	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: flags.c */
-	unsigned streak; /* small calls in a row */
 	uint64_t used_ns; /* when it was lent; of one that is read, also when we last saw a read or a seek */
 	uint64_t read_to; /* where the last pread() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
 	unsigned jumps; /* to content that was not here */
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
-	struct {
-		uint64_t written, until, most; /* room, as in PIPE_ROOM */
-		uint64_t heard_ns;
-	} pipe;
 	struct guest_device device;
 	uint64_t position, told; /* of the descriptor; as home has it */
-	uint64_t written_at; /* files.written behind its last write; 0: none has been answered */
 	uint64_t farthest; /* of the places to which it has jumped */
-	bool in_window; /* the one for writing takes it, while that is open */
 	bool has_position; /* of a written file: these two are valid (position.c) */
 	/* The rest is of LOAN_READ, but for the ring and the cache. */
 	bool notes_read; /* the first one sets the access time of this */
@@ -85,18 +84,6 @@ struct scan {
 	bool with_position; /* it answers read() and lseek(), too */
 };
 
-/* What follows in a pipe. Its positions count from the end of the read that has brought it. */
-struct pipe_loan {
-	struct loan loan;
-	struct content content; /* without a ring there is no loan; it begins where home's pipe does */
-	uint64_t seq; /* of that read */
-	uint64_t position;
-	bool window; /* one is open: the guest may be beyond that position */
-	unsigned asks; /* PIPE_TAKEN without an answer yet */
-	uint64_t reads; /* that the agent has answered, also of earlier loans */
-	struct pace pace;
-};
-
 struct signal_loan {
 	struct loan loan;
 	uint64_t signals; /* as in a mask; 0: there is no loan */
@@ -110,7 +97,7 @@ struct loans {
 	struct direct *direct; /* NULL: none were offered yet */
 	struct signal_loan signals;
 	struct loop_watch *timer; /* what was written is sent by then */
-	struct guest_file *writes; /* has opened the window for writing; NULL: it is closed */
+	struct loan *writes; /* has opened the window for writing; NULL: it is closed */
 	bool mixed; /* that takes other descriptors, too */
 	uint64_t written; /* bytes of all answered writes */
 	struct long_call *long_call; /* that is under way; NULL: none */
@@ -129,7 +116,7 @@ struct loans {
 		int64_t offset; /* of that clock from ours since boot, which goes on while we are suspended */
 		bool logged; /* that it is over */
 	} term;
-	struct pipe_loan pipe;
+	struct channels *channels;
 	struct scan scan;
 	struct blocks *cache; /* NULL: there is none */
 	bool cache_tried;
@@ -193,12 +180,11 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		 const struct sysc_transfer *t);
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		  const struct sysc_transfer *t);
-void writes_begin(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* opens the window */
+void writes_begin(struct agent *a, const struct seccomp_notif *req, struct loan *l); /* opens the window */
 /* What the guest has written into its window goes home before whatever is said next. */
 int writes_flush(struct agent *a) _must_check_;
 int writes_end(struct agent *a) _must_check_; /* the same, but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
-int writes_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_ROOM */
 void writes_note_effect(struct agent *a); /* others will see what the guest has just done */
 void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
 bool positions_are_movable(const struct guest_file *f); /* of a written file, without a trip */
@@ -218,9 +204,6 @@ uint64_t cached_run(const struct agent *a, const struct guest_file *f, uint64_t 
 		    bool *ret_there); /* as blocks_run() */
 /* Asks home for content. The guest must not see that part of the ring, which may be overwritten at once. */
 int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes) _must_check_;
-int pipe_reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
-int pipe_reads_give_back(struct agent *a, struct loan *l) _must_check_;
-int pipe_reads_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* PIPE_CONTENT */
 int signal_loan_take(struct agent *a, const struct loan_grant *m) _must_check_;
 int signal_loan_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
 int signal_loan_end_now(struct agent *a) _must_check_; /* if there is one; sends at once */

@@ -4,6 +4,7 @@
  * Promise: a loan that wire/loans.def ends at an event is back before home hears anything that follows from it. Must
  * not: answer a call itself.
  */
+#include "channel.h"
 #include "direct.h"
 #include "events.h"
 #include "lent.h"
@@ -28,21 +29,26 @@ static const struct kind {
     [LOAN_WRITE] = {.take = file_take, .serve = file_serve, .sync = file_sync, .give_back = file_give_back},
     [LOAN_SCAN] = {.take = file_take, .serve = file_serve, .sync = file_sync, .give_back = file_give_back},
     [LOAN_DEVICE] = {.take = file_take, .serve = file_serve, .give_back = file_give_back},
-    [LOAN_PIPE_IN] = {.serve = pipe_reads_serve, .give_back = pipe_reads_give_back},
-    [LOAN_PIPE_OUT] = {.serve = file_serve, .give_back = file_give_back},
     [LOAN_SIGNALS] = {.take = signal_loan_take, .serve = signal_loan_serve, .give_back = signal_loan_give_back},
     [LOAN_DIRECT] = {.take = direct_take, .serve = direct_serve, .give_back = direct_recall},
     [LOAN_TEMPORARY] = {.take = direct_take, .serve = direct_serve, .give_back = direct_recall},
+    [LOAN_CHANNEL] = {.take = channel_take,
+		      .serve = channel_serve,
+		      .sync = channel_sync,
+		      .give_back = channel_give_back},
 };
 
 struct loans *loans_new(void)
 {
-	return calloc(1, sizeof(struct loans));
+	_cleanup_free_ struct loans *all = calloc(1, sizeof(*all));
+
+	return all && (all->channels = calloc(1, sizeof(*all->channels))) ? take_ptr(all) : NULL;
 }
 
 struct loans *loans_after_fork(struct loans *of_maker)
 {
 	direct_forget(of_maker);
+	channels_forget(of_maker);
 	return loans_new();
 }
 
@@ -65,9 +71,13 @@ int loans_serve(struct guest_thread *g, const struct seccomp_notif *req)
 
 	if (r == CALL_PASSES)
 		r = direct_before_call(g, req);
+	if (r == CALL_PASSES && sysc_wait((unsigned)req->data.nr, call_args(req)).form)
+		r = waits_serve(g, req);
+	else if (r == CALL_PASSES && call_is(req) == SYSC_IS_EPOLL_CTL)
+		r = entries_control(g, req);
 	l = r == CALL_PASSES ? loan_of_call(all, req) : NULL;
 	if (l && l->state != LOAN_OFFERED) {
-		bool counts = !(LOANS_OF(l->kind) & (LOANS_DIRECT | LOANS_OF(LOAN_SIGNALS)));
+		bool counts = !(LOANS_OF(l->kind) & (LOANS_DIRECT | LOANS_OF(LOAN_SIGNALS) | LOANS_OF(LOAN_CHANNEL)));
 
 		r = kinds[l->kind].serve(g, req, l);
 		all->served += counts && r > 0;
@@ -102,6 +112,8 @@ int loans_before_trip(struct agent *a, const struct seccomp_notif *req)
 		return 0;
 	r = writes_flush(a);
 	if (r == 0)
+		r = channels_before_effect(a, NULL);
+	if (r == 0)
 		r = settle_loans(a, ~(LOANS_DIRECT | LOANS_OF(LOAN_SIGNALS)), req);
 	if (r == 0)
 		r = settle_loans(a, LOANS_OF(LOAN_SIGNALS), NULL);
@@ -119,6 +131,10 @@ int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m)
 	if (g->a->maker)
 		return m->ret;
 	reads_note_reply(g->a);
+	waits_note_reply(g, m->ret);
+	if (channels_before_effect(g->a, NULL) < 0) /* another thread may have written meanwhile */
+		agent_end(g->a, 1, "out of memory");
+	writes_send_soon(g->a);
 	return long_call_replied(g, m->ret);
 }
 
@@ -187,7 +203,8 @@ int loans_event(struct agent *a, enum loans_event event)
 	case LOANS_PING:
 		return tell_served(a);
 	case LOANS_SIGNAL:
-		return end_and_send(a, LOAN_AT_SIGNAL);
+		a->loans_news = true; /* for a call that is held */
+		return writes_flush(a);
 	case LOANS_FAULT:
 		r = end_loans(a, LOAN_AT_FAULT);
 		(void)window_close_signals(a, NULL);
@@ -197,7 +214,9 @@ int loans_event(struct agent *a, enum loans_event event)
 			a->clock->page->direct = DIRECT_GATE_CLOSED;
 		return 0;
 	case LOANS_FREEZE: /* home waits for these before it stops the deputy */
-		return signal_loan_end_now(a);
+		watches_forget(a->loans->channels);
+		r = end_and_send(a, LOAN_AT_FREEZE);
+		return r < 0 ? r : signal_loan_end_now(a);
 	case LOANS_MOVE:
 		return end_all(a);
 	case LOANS_SAVED:
@@ -255,16 +274,12 @@ int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *b
 		enum wire_type type;
 		int (*handle)(struct agent *a, const uint8_t *body, size_t n);
 	} handlers[] = {
-	    {WIRE_LOAN_GRANT, take_grant},
-	    {WIRE_LOAN_SYNC, positions_told},
-	    {WIRE_LOAN_RECALL, take_recall},
-	    {WIRE_FILE_CONTENT, reads_content},
-	    {WIRE_FILE_SAME, reads_same},
-	    {WIRE_PIPE_ROOM, writes_room},
-	    {WIRE_PIPE_CONTENT, pipe_reads_content},
-	    {WIRE_DIRECT_CONTENT, direct_content},
-	    {WIRE_LONG_REFUSED, long_refused},
-	    {WIRE_LONG_ASK, long_asked},
+	    {WIRE_LOAN_GRANT, take_grant},     {WIRE_LOAN_SYNC, positions_told},
+	    {WIRE_LOAN_RECALL, take_recall},   {WIRE_FILE_CONTENT, reads_content},
+	    {WIRE_FILE_SAME, reads_same},      {WIRE_CHANNEL_BYTES, channel_bytes},
+	    {WIRE_CHANNEL_ROOM, channel_room}, {WIRE_CHANNEL_SHORT_CUT, short_cut_offered},
+	    {WIRE_WATCH_TOLD, watches_told},   {WIRE_DIRECT_CONTENT, direct_content},
+	    {WIRE_LONG_REFUSED, long_refused}, {WIRE_LONG_ASK, long_asked},
 	    {WIRE_LONG_PART, long_part},
 	};
 

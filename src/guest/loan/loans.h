@@ -31,6 +31,9 @@ int loans_serve_long(struct guest_thread *g, const struct seccomp_notif *req) _m
 /* This call is next for home, which then has all as the guest sees it. NULL: a question that is no call. */
 int loans_before_trip(struct agent *a, const struct seccomp_notif *req) _must_check_;
 int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m); /* returns the call's result */
+/* Home has answered an epoll_wait(), perhaps only for the descriptors that are not lent. As in core/answer.h. */
+int loans_finish_wait(struct guest_thread *g, int64_t ret) _must_check_;
+int64_t loans_interrupt(struct guest_thread *g); /* the call in CALL_AWAITS ends early. Its restart code, or 0 */
 int loans_event(struct agent *a, enum loans_event event) _must_check_;
 int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_;
 int loans_go_on(struct agent *a) _must_check_; /* a->loans_news, before the calls that were held are taken up */

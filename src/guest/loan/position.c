@@ -98,7 +98,7 @@ bool positions_tell_soon(struct agent *a)
 
 bool positions_are_movable(const struct guest_file *f)
 {
-	return f->loan.kind != LOAN_PIPE_OUT && f->loan.kind != LOAN_DEVICE;
+	return f->loan.kind != LOAN_DEVICE;
 }
 
 /* If others may share the position, the seek goes home in its turn, as a write does. */
@@ -117,7 +117,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 {
 	int whence = (int)req->data.args[2], r;
 	uint64_t to = req->data.args[1];
-	bool between_writes = a->loans->writes && f->in_window;
+	bool between_writes = a->loans->writes && f->turn.in_window;
 
 	if (!positions_are_movable(f) || !(whence == SEEK_SET || (whence == SEEK_CUR && f->has_position)))
 		return 0;
@@ -126,7 +126,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 	if (r < 0 || to > AT_MOST || (r = positions_move(a, f, to)) < 0)
 		return r;
 	if (between_writes)
-		writes_begin(a, req, f);
+		writes_begin(a, req, &f->loan);
 	r = answer_error(answer_value(a, req->id, (int64_t)to));
 	writes_send_soon(a);
 	return r < 0 ? r : 1;

@@ -271,7 +271,7 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 {
 	const struct window_view v = content_view(&f->content, at + VIEW_BYTES, f->size);
 
-	if (f->streak < 2 || !f->begun || is_half_read(a, f) || !windows_table(a) ||
+	if (f->turn.streak < 2 || !f->begun || is_half_read(a, f) || !windows_table(a) ||
 	    !content_reaches(&f->content, at) || !lent_look_soon(a))
 		return;
 	f->window = window_show(a, req, &v, f->position);

@@ -256,8 +256,7 @@ int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	c.is = *t;
 	c.at = at = t->at ? req->data.args[3] : f->position;
 	want = c.to.bytes;
-	if (f->loan.kind == LOAN_PIPE_OUT || a->family->held || !want || want > PART_MOST || at > AT_MOST ||
-	    another_waits(a, req))
+	if (a->family->held || !want || want > PART_MOST || at > AT_MOST || another_waits(a, req))
 		return 0;
 	if (s->file == f->loan.id && s->call == req->id) {
 		if (s->now.awaited)

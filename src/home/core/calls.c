@@ -77,6 +77,8 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 	if (r == 0)
 		r = semaphores_tell(s, call->tid);
 	if (r == 0)
+		r = loans_before_reply(s);
+	if (r == 0)
 		r = wire_reply_encode(&m, link_out(s->link));
 	return r < 0 ? r : call_send_answer(s);
 }
@@ -388,7 +390,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	restart_note_answer(d, ret);
 	if (shepherd_moves(s) && d->part.bytes)
 		ret = -ERESTARTNOINTR_;
-	ret = late_errors_result(d, ret);
+	ret = loans_result(d, late_errors_result(d, ret));
 	if (s->trace)
 		shepherd_say_call(s, &d->call.m, d->call.begun_ns, ret, out);
 	signals_note_answer(d, ret);

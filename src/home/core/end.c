@@ -20,6 +20,7 @@
 #include "home/loan/late_errors.h"
 #include "home/memory/leases.h"
 #include "link.h"
+#include "home/messages.h"
 #include "home/orders.h"
 #include "home/move/postcopy.h"
 #include "home/step.h"
@@ -42,6 +43,7 @@
 #include "wire/reasons.h"
 
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
+#define FETCH_NS (2 * NSEC_PER_SEC) /* of silence, after which the last bytes of channels are given up */
 #define GONE_NS NSEC_PER_SEC /* to close its files may take longer, but the host need not wait for that */
 
 /* It only grows. */
@@ -57,7 +59,7 @@ struct ending {
 	enum fate fate;
 	unsigned reason; /* why it was lost */
 	char why[ERR_TEXT_MAX + 40];
-	bool children_asked; /* they have had their one chance */
+	bool children_asked, channels_asked; /* they have had their one chance */
 };
 
 struct ending *end_new(void)
@@ -194,6 +196,25 @@ static void leave_host(struct shepherd *s)
 	postcopy_forget(s);
 }
 
+/* A guest that is killed has had no chance to return its channels. */
+static void fetch_channels(struct shepherd *s)
+{
+	struct wire_header h;
+	const uint8_t *body;
+	struct err e;
+
+	if (!s->link || s->ending->channels_asked || !loans_are_awaited(s))
+		return;
+	s->ending->channels_asked = true;
+	if (loans_recall_at_end(s) < 0 || link_flush_wait(s->link, clock_mono_ns() + FETCH_NS, &e) < 0)
+		return;
+	for (uint64_t deadline = clock_mono_ns() + END_NS; loans_are_awaited(s) && clock_mono_ns() < deadline;) {
+		if (link_recv_wait(s->link, clock_mono_ns() + FETCH_NS, &h, &body, &e) < 0 ||
+		    shepherd_frame(s, &h, body) < 0)
+			return;
+	}
+}
+
 static void say_executed(struct shepherd *s)
 {
 	struct deputy *d = s->threads[0];
@@ -226,6 +247,7 @@ void end_run(struct shepherd *s)
 		say_executed(s);
 	}
 	e->fate = FATE_EXITED;
+	fetch_channels(s);
 	late_errors_tell_owner(s);
 	if (s->link && loans_hold_end(s)) { /* nobody is to learn of its end while it still writes */
 		leave_host(s);

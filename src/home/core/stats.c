@@ -5,6 +5,7 @@
  * one of version 0.1.0 would end the connection.
  */
 #include "stats.h"
+#include "home/loan/loans.h"
 #include "link.h"
 #include "home/orders.h"
 
@@ -21,7 +22,7 @@ struct served {
 	uint64_t cost_us;
 	uint64_t read_ns; /* in which we have read files for the guest, since the host's last report */
 	long blocks; /* that we had read from disks by then */
-	bool wanted, traced;
+	bool wanted, traced, channels_wanted;
 };
 
 struct served *stats_new(void)
@@ -115,6 +116,30 @@ int stats_wanted(struct shepherd *s, const uint8_t *body, size_t n)
 	s->served->wanted = true;
 	say_counts(s);
 	return 0;
+}
+
+void stats_say_line(struct shepherd *s, const char *line)
+{
+	const struct wire_helper_served_call m = {
+	    .time_ns = clock_real_ns(), .by = SERVED_KEPT, .line = wire_str(line)};
+	_cleanup_(buf_release) struct buf b = {0};
+
+	if (s->served->traced && wire_helper_served_call_encode(&m, &b) == 0)
+		shepherd_say_if_room(s, &b);
+}
+
+int stats_channels_wanted(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->served->channels_wanted = true;
+	loans_note_new_daemon(s);
+	return 0;
+}
+
+bool stats_say_channels(struct shepherd *s, const struct wire_helper_channels *m)
+{
+	_cleanup_(buf_release) struct buf b = {0};
+
+	return !s->served->channels_wanted || (wire_helper_channels_encode(m, &b) == 0 && shepherd_say_if_room(s, &b));
 }
 
 static int send_trace(struct shepherd *s)

@@ -11,6 +11,9 @@ void stats_note_read(struct shepherd *s, uint64_t since_ns); /* a read for the g
 int stats_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED */
 int stats_call_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SERVED_CALL */
 int stats_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_SAY_SERVED */
+void stats_say_line(struct shepherd *s, const char *line); /* for `godwit trace` */
+int stats_channels_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_SAY_CHANNELS */
+bool stats_say_channels(struct shepherd *s, const struct wire_helper_channels *m); /* false: try again */
 int stats_trace(struct shepherd *s, bool on) _must_check_; /* godwitd wants a line for each, or no longer */
 int stats_tell_host(struct shepherd *s) _must_check_; /* the process has another one */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files of which the host answers calls: which are lent, when one is offered, and how it comes back. read.c has
- * those that are read, write.c those that are written, and pipe_reads.c and pipe_writes.c the pipes.
+ * those that are read, and write.c those that are written.
  * Promise: when a file is back, the deputy's descriptor has the guest's position. Must not: lend one while the process
  * moves.
  */
@@ -12,7 +12,6 @@
 #include "home/core/link.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
-#include "pipe_reads.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -117,8 +116,7 @@ bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type)
 		return false;
 	if (of->fd != fd || !of->enough)
 		*of = (struct shepherd_uses){.fd = fd, .enough = FILE_OFTEN};
-	if (files_is_lent(s, fd) || pipe_writes_have(&s->loans->pipes, fd) || pipe_reads_have(s, fd) ||
-	    ++of->n < of->enough)
+	if (files_is_lent(s, fd) || ++of->n < of->enough)
 		return false;
 	of->n = 0;
 	if (of->enough < SELDOM)
@@ -192,19 +190,13 @@ static int offer_new(struct deputy *d, int fd, uint64_t flags)
 	return reads_lend(d, (struct shepherd_file){.loan = loan_of(LOAN_READ, 0, fd)});
 }
 
-/* By the position, without flags of its own. */
-static bool reads_on(unsigned nr)
-{
-	return sysc_transfer(nr).reads && !sysc_transfer(nr).at;
-}
-
 static int offer_used(struct deputy *d, bool writes, int64_t ret)
 {
 	const struct wire_call *m = &d->call.m;
-	int r = writes ? writes_offer(d, (int)m->args[0]) : reads_offer_old(d, (int)m->args[0], ret);
+	int r = writes ? writes_offer(d, (int)m->args[0]) : reads_offer_old(d, (int)m->args[0]);
 
 	note_transfer(d->s, (int)m->args[0], (uint64_t)ret);
-	return r < 0 || !reads_on(m->nr) ? r : pipe_reads_offer(d, ret);
+	return r;
 }
 
 static int offer_file(struct deputy *d, int64_t ret)
@@ -235,15 +227,13 @@ int files_offer(struct deputy *d, int64_t ret)
 	if (r == 0 && (ret == -ENOSPC || sysc_stores(d->call.m.nr))) /* writing ahead counts on free space */
 		r = loans_review(s);
 	if (r == 0)
-		r = loans_before_news(s);
+		r = reads_before_news(s);
 	if (r == 0)
 		r = direct_offer(d, ret);
 	if (r < 0 || shepherd_moves(s) || !loans_are_allowed(s))
 		return r < 0 ? r : 0;
 	r = ret < 0 || r > 0 ? 0 : offer_file(d, ret);
-	if (r >= 0 && ret >= 0)
-		r = writes_tell_position(d);
-	return r < 0 ? r : pipe_writes_tell(d, &s->loans->pipes, ret);
+	return r < 0 || ret < 0 ? MIN(r, 0) : writes_tell_position(d);
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */
@@ -296,8 +286,6 @@ void files_forget(struct shepherd *s)
 		(void)close(take_fd(&f->own)); /* a maker's shepherd keeps its lease */
 		lent_remove(s, f);
 	}
-	pipe_writes_close(s, &s->loans->pipes);
-	pipe_reads_forget(s);
 	long_call_forget(s);
 	free(s->loans->owed);
 	free(s->loans->uses);

@@ -10,7 +10,6 @@
 #include "file_systems.h"
 #include "lent.h"
 #include "deferred.h"
-#include "pipe_writes.h"
 #include "sharers.h"
 
 #define LOANS_FILES (LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN))
@@ -65,9 +64,7 @@ struct loans {
 	struct shepherd_uses *uses; /* by the lowest bits of the descriptor */
 	size_t uses_n;
 	struct shepherd_wanted wanted[16];
-	struct pipe_writes pipes;
-	struct pipe_reads *pipe_reads; /* NULL: it reads no pipe that suits */
-	bool loan_crossed; /* of that pipe, with another thread's call: the host's refusal is still to come */
+	struct channels *channels;
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct sharers sharers;
 	struct file_systems file_systems;
@@ -122,10 +119,11 @@ void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host 
 /* `like` has the descriptor, its copy, begun_at and the waiters. 1: it is lent. */
 int reads_lend(struct deputy *d, struct shepherd_file like) _must_check_;
 void reads_describe(struct shepherd *s, int fd); /* if that is lent for reading */
-int reads_offer_old(struct deputy *d, int fd, int64_t got) _must_check_; /* one that was not lent at its open() */
+int reads_offer_old(struct deputy *d, int fd) _must_check_; /* one that was not lent at its open() */
 int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
 bool reads_could_lease(const struct shepherd *s, int fd);
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
+int reads_before_news(struct shepherd *s) _must_check_;
 void reads_broken(struct shepherd *s); /* SIGIO */
 int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */
 int file_guessed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_GUESS */
@@ -148,7 +146,7 @@ int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t p
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
-int pipe_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PIPE_WRITE */
+int writes_close_first(struct shepherd *s) _must_check_; /* before one that others may notice */
 
 /* signals.c */
 struct signal_loan *signal_loan_new(void); /* NULL: out of memory */

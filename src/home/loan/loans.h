@@ -17,20 +17,27 @@ int loans_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend;
 int loans_allow_direct(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_DIRECT */
 bool loans_are_allowed(struct shepherd *s); /* by that, by this machine and by the link; so are cached answers */
 
-void loans_note_call(struct deputy *d); /* it has just come */
+int loans_note_call(struct deputy *d) _must_check_; /* it has just come */
 bool loans_need_stop(const struct shepherd *s); /* the next call is to be injected */
 void loans_before_call(struct deputy *d); /* it is about to be made */
 int loans_prepare_deputy(struct deputy *d) _must_check_; /* it stands, and catches up with what the host has done */
+int64_t loans_result(struct deputy *d, int64_t ret); /* of that call, with an error that a write of ours has taken */
 /* The deputy has made its call with this result, and the REPLY is next: may the host answer for anything from now on?
  * *ret_file: one that the guest is likely to ask about. */
 int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file) _must_check_;
 
-void loans_note_message(struct shepherd *s, enum wire_type type); /* each, before it is handled */
 int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body) _must_check_;
 void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is lent */
 int loans_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int loans_before_news(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
+int loans_before_reply(struct shepherd *s) _must_check_; /* or anything that it has */
 int loans_before_sleep(struct shepherd *s) _must_check_; /* all messages that have come are handled */
+void loans_freeze(struct shepherd *s); /* FREEZE is next, at which the host forgets what is quiet */
+void loans_say_channels(struct shepherd *s); /* to godwitd, if they have changed */
+void loans_note_new_daemon(struct shepherd *s);
+/* The process has been killed. Its host may have bytes of channels that nobody else has, until they are back. */
+int loans_recall_at_end(struct shepherd *s) _must_check_;
+bool loans_are_awaited(const struct shepherd *s);
 bool loans_hold_end(const struct shepherd *s); /* may the guest still write what others can read? */
 void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ended, or its term has */
 

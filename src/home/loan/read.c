@@ -23,7 +23,6 @@
 #include "home/core/link.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
-#include "pipe_reads.h"
 #include "home/core/stats.h"
 #include "home/memory/dedup.h"
 
@@ -300,7 +299,7 @@ static bool is_where_told(const struct shepherd *s, const struct shepherd_file *
 }
 
 /* A file whose position a waiter has moved is recalled. */
-int loans_before_news(struct shepherd *s)
+int reads_before_news(struct shepherd *s)
 {
 	struct shepherd_file *f;
 	int r = 0;
@@ -312,7 +311,7 @@ int loans_before_news(struct shepherd *s)
 	return r;
 }
 
-int reads_offer_old(struct deputy *d, int fd, int64_t got)
+int reads_offer_old(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
 	bool single = direct_is_single(s, fd);
@@ -321,8 +320,6 @@ int reads_offer_old(struct deputy *d, int fd, int64_t got)
 
 	if ((!single && !sharers_may_look(s)) || !lent_used_often(s, fd, &type))
 		return 0;
-	if (type == S_IFIFO)
-		pipe_reads_add(d, fd, got);
 	if (type == S_IFCHR)
 		return devices_offer(d, fd) < 0 ? -ENOMEM : 0;
 	if (type != S_IFREG)

@@ -11,11 +11,11 @@
 #include "sharers.h"
 #include "home/core/deputy.h"
 #include "lent.h"
-#include "pipe_ends.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/kcmp.h>
 #include <linux/sockios.h>
 #include <stdio.h>
@@ -116,15 +116,12 @@ static bool table_awaits_descriptors(pid_t pid, pid_t tid)
 	return false;
 }
 
-bool loans_may_have_sent(const struct shepherd *s)
+static bool descriptors_wait_anywhere(void)
 {
-	_cleanup_closedir_ DIR *all = NULL;
+	_cleanup_closedir_ DIR *all = opendir("/proc");
 	uint64_t deadline = clock_mono_ns() + SENT_LOOK_NS;
 	const struct dirent *e;
 
-	if (!has_any_unread(s))
-		return false;
-	all = opendir("/proc");
 	while (all && (e = readdir(all))) {
 		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, NULL, 10)};
 
@@ -134,6 +131,11 @@ bool loans_may_have_sent(const struct shepherd *s)
 		}
 	}
 	return !all;
+}
+
+bool loans_may_have_sent(const struct shepherd *s)
+{
+	return has_any_unread(s) && descriptors_wait_anywhere();
 }
 
 static bool is_the_copy(const struct sharers_question *q, int other)
@@ -156,6 +158,8 @@ static bool is_same(const struct shepherd *s, const struct sharers_question *q, 
 struct search {
 	const struct shepherd *s;
 	struct sharers_question q;
+	struct sharers_end *ends; /* not NULL: these are looked for, in the place of q.fd */
+	size_t ends_n;
 	int64_t left; /* descriptors; below 0 it has given up */
 	uint64_t deadline_ns;
 	bool machine; /* not a container */
@@ -167,27 +171,57 @@ static bool goes_on(struct search *x, int64_t descriptors)
 	return x->left >= 0 && clock_mono_ns() < x->deadline_ns;
 }
 
+/* Has only the inode's number, which all sets share. If a file has that of a pipe, the pipe is merely slow. */
+static int read_info(int infos, const char *number, struct descriptor *ret)
+{
+	_cleanup_close_ int info = openat(infos, number, O_RDONLY | O_CLOEXEC);
+	char text[128] = "";
+	unsigned flags;
+	uint64_t ino;
+
+	if (info < 0 || read(info, text, sizeof(text) - 1) < 0)
+		return -errno;
+	if (sscanf(text, "pos: %*d flags: %o mnt_id: %*d ino: %" SCNu64, &flags, &ino) != 2)
+		return -EPROTO;
+	flags &= O_ACCMODE;
+	*ret = (struct descriptor){(int)strtol(number, NULL, 10), DESCRIPTOR_SET, ino,
+				   (flags != O_WRONLY ? S_IRUSR : 0) | (flags != O_RDONLY ? S_IWUSR : 0)};
+	return 0;
+}
+
+/* True: it cannot be looked at. */
+static bool note_ends(struct search *x, pid_t pid, pid_t tid, int dir, const char *number, bool link)
+{
+	struct descriptor other = {0};
+	int r = link ? descriptor_at(dir, number, &other) : read_info(dir, number, &other);
+
+	for (struct sharers_end *e = x->ends; r == 0 && e < x->ends + x->ends_n; e++) {
+		if (e->of.kind != DESCRIPTOR_SET)
+			e->seen |= e->of.ino == other.ino && (e->of.access & other.access);
+		else if (other.kind == DESCRIPTOR_SET)
+			e->seen |= is_same(x->s, &(struct sharers_question){e->of.fd}, pid, tid, other.fd);
+	}
+	return r < 0 && r != -ENOENT && r != -ESRCH && pid != 1;
+}
+
 /* Only its own user may list the `fd` of a process; for `fdinfo` CAP_SYS_PTRACE is enough (Linux 5.14). init may be
  * closed even to us. True also if the search gives up. */
 static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 {
-	_cleanup_closedir_ DIR *links = x->q.pipe ? open_table(tid, "fd") : NULL;
+	_cleanup_closedir_ DIR *links = x->ends ? open_table(tid, "fd") : NULL;
 	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && x->machine) ? NULL : open_table(tid, "fdinfo");
+	DIR *dir = links ? links : numbers;
 	struct dirent *e;
 
-	if (!links && !numbers)
+	if (!dir)
 		return pid != 1 && errno != ENOENT && errno != ESRCH;
-	while ((e = readdir(links ? links : numbers))) {
-		int has;
-
+	while ((e = readdir(dir))) {
 		if (!goes_on(x, 1))
 			return true;
 		if (e->d_name[0] == '.')
 			continue;
-		has = links ? pipe_is_end_at(dirfd(links), e->d_name, x->q.pipe, x->q.end) : -EACCES;
-		if (!links && x->q.pipe && x->q.pipe->st_uid != geteuid()) /* its owner may have opened it anew */
-			has = pipe_is_end_in(dirfd(numbers), e->d_name, x->q.pipe, x->q.end);
-		if (has < 0 ? is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)) : has)
+		if (x->ends ? note_ends(x, pid, tid, dirfd(dir), e->d_name, links)
+			    : is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)))
 			return true;
 	}
 	return false;
@@ -204,7 +238,7 @@ static bool process_has_it(struct search *x, pid_t pid)
 {
 	_cleanup_thread_walk_ struct thread_walk w = {.pid = pid};
 
-	if (x->machine && (pid == 1 ? !x->q.pipe : is_kernel_thread(pid)))
+	if (x->machine && (pid == 1 ? !x->ends : is_kernel_thread(pid)))
 		return false;
 	for (pid_t tid; (tid = thread_walk_next_table(&w));) {
 		if (thread_has_it(x, pid, tid))
@@ -213,10 +247,31 @@ static bool process_has_it(struct search *x, pid_t pid)
 	return false;
 }
 
+/* True: others have them all. */
+static bool mark_ends(struct search *x, pid_t pid, bool all_seen)
+{
+	bool all_shared = true;
+
+	for (struct sharers_end *e = x->ends; e < x->ends + x->ends_n; e++) {
+		if ((e->seen || all_seen) && e->is != END_SHARED)
+			e->is = e->of.kind != DESCRIPTOR_SET && idle_ancestors_excuse(x->q.but, pid) ? END_OF_WAITERS
+												     : END_SHARED;
+		e->seen = false;
+		all_shared &= e->is == END_SHARED;
+	}
+	return all_shared;
+}
+
 static bool is_sharer(struct search *x, pid_t pid)
 {
-	return pid > 0 && pid != getpid() && !(x->q.duplicates && pid == x->s->pid) && process_has_it(x, pid) &&
-	       !(goes_on(x, 0) && idle_ancestors_excuse(x->q.but, pid));
+	bool has;
+
+	if (pid <= 0 || pid == getpid() || (x->q.duplicates && pid == x->s->pid))
+		return false;
+	has = process_has_it(x, pid);
+	if (has && !goes_on(x, 0))
+		return true;
+	return x->ends ? mark_ends(x, pid, has) : has && !idle_ancestors_excuse(x->q.but, pid);
 }
 
 /* Where it has ended: at a sharer, or as it has given up; 0: at the end. The likeliest ones come first. */
@@ -259,39 +314,54 @@ static enum sharers_answer give_up(struct shepherd *s, bool whole)
 	s->loans->sharers.crowd = whole ? CROWD_TOO_LARGE : CROWD_LARGE;
 	if (!whole)
 		return SHARERS_LATER;
-	log_info("process %d: more than %d descriptors are open on this node, so its pipes and old files cost a trip "
-		 "for each call",
-		 s->pid, WHOLE_LOOK);
+	log_info(
+	    "process %d: more than %d descriptors are open on this node, so its channels and old files cost a trip "
+	    "for each call",
+	    s->pid, WHOLE_LOOK);
 	return SHARERS_SOME;
 }
 
 static enum sharers_answer put_off(const struct shepherd *s)
 {
-	log_info("process %d: this node is too busy to search its descriptors, so its pipes and old files cost a trip "
-		 "for each call until the next try",
-		 s->pid);
+	log_info(
+	    "process %d: this node is too busy to search its descriptors, so its channels and old files cost a trip "
+	    "for each call until the next try",
+	    s->pid);
 	return SHARERS_LATER;
 }
 
-enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
+static enum sharers_answer search_node(struct shepherd *s, struct search x)
 {
 	struct sharers *all = &s->loans->sharers;
-	bool whole = q.urgent || all->crowd == CROWD_LARGE;
-	struct search x = {s, q, whole ? WHOLE_LOOK : FIRST_LOOK, clock_mono_ns() + LOOK_NS, proc_shows_machine()};
-	uint64_t used;
-	pid_t found;
+	bool whole = x.q.urgent || all->crowd == CROWD_LARGE;
+	uint64_t used = clock_cpu_ns();
+	pid_t found = -1;
 
-	if (!q.urgent && !sharers_may_look(s))
+	if (!x.q.urgent && !sharers_may_look(s))
 		return SHARERS_LATER;
-	if (all->crowd == CROWD_TOO_LARGE || may_be_on_their_way(s))
+	/* A socket that is in use nearly always has something unread. */
+	if (all->crowd == CROWD_TOO_LARGE || (!x.ends && may_be_on_their_way(s)))
 		return SHARERS_SOME;
-	used = clock_cpu_ns();
-	found = search_all(&x, all->last);
+	x.machine = proc_shows_machine();
+	x.left = whole ? WHOLE_LOOK : FIRST_LOOK;
+	x.deadline_ns = clock_mono_ns() + LOOK_NS;
+	if (!x.ends || !may_be_on_their_way(s) || !descriptors_wait_anywhere())
+		found = search_all(&x, all->last);
 	all->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
-	if (!found)
-		return SHARERS_NONE;
+	if (found <= 0)
+		return found ? SHARERS_LATER : SHARERS_NONE;
 	if (!goes_on(&x, 0))
 		return x.left < 0 ? give_up(s, whole) : put_off(s);
 	all->last = found;
 	return SHARERS_SOME;
+}
+
+enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
+{
+	return search_node(s, (struct search){s, q});
+}
+
+enum sharers_answer sharers_mark(struct shepherd *s, struct sharers_end *v, size_t n, struct waiters *but)
+{
+	return search_node(s, (struct search){s, {.duplicates = true, .but = but}, v, n});
 }

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Other processes that have a file or a pipe of the guest. */
+/* Other processes that have a file, a pipe or a socket of the guest. */
 #ifndef GODWIT_HOME_SHARERS_H
 #define GODWIT_HOME_SHARERS_H
 
 #include <sys/stat.h>
 
 #include "home/core/shepherd.h"
+#include "descriptors.h"
 #include "idle_ancestors.h"
 
 struct sharers {
@@ -21,8 +22,6 @@ struct sharers_question {
 	bool duplicates; /* nor do the process's own */
 	int *copy; /* nor does one of these, whose number it gets in place of -1; may be NULL */
 	struct waiters *but; /* nor those of these; may be NULL */
-	const struct stat *pipe; /* not NULL: fd is of this pipe, and whoever has opened its `end` anew counts, too */
-	mode_t end;
 	bool urgent; /* worth a whole search at once */
 };
 
@@ -33,6 +32,16 @@ enum sharers_answer {
 };
 
 enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q);
+
+/* A pipe's end, a socket or an epoll set of the guest. */
+struct sharers_end {
+	struct descriptor of;
+	enum { END_OWN, END_OF_WAITERS, END_SHARED } is;
+	bool seen; /* in the process at hand */
+};
+
+/* One search for all of them; whoever has opened a pipe anew counts, too. Each `is` holds with SHARERS_NONE. */
+enum sharers_answer sharers_mark(struct shepherd *s, struct sharers_end *v, size_t n, struct waiters *but);
 bool sharers_may_look(const struct shepherd *s); /* false: the answer would be SHARERS_LATER */
 void sharers_note_trip(struct deputy *d); /* the deputy has made its call */
 

@@ -8,13 +8,13 @@
  * exceed the job's limit; later ones are trips until the process comes home.
  */
 #include "lent.h"
+#include "channel.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"
 #include "late_errors.h"
 #include "home/core/link.h"
 #include "deferred.h"
-#include "pipe_ends.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -109,8 +109,6 @@ int writes_offer(struct deputy *d, int fd)
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
 	if (r != 0)
 		return r < 0 ? r : 0;
-	if (type == S_IFIFO && pipe_may_be_lent(d, false))
-		pipe_writes_add(s, &s->loans->pipes, fd);
 	return type == S_IFREG && writes_offer_ahead(d, fd) < 0 ? -ENOMEM : 0;
 }
 
@@ -150,11 +148,7 @@ int writes_tell_position(struct deputy *d)
 
 bool files_any_ahead(const struct shepherd *s)
 {
-	bool any = loan_count(&s->loans->table, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN));
-
-	for (size_t i = 0; i < ARRAY_SIZE(s->loans->pipes.v); i++)
-		any |= s->loans->pipes.v[i].state != PIPE_NONE;
-	return any;
+	return loan_count(&s->loans->table, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN)) || channels_any_writing(s);
 }
 
 /* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. And a host that has fallen
@@ -185,8 +179,9 @@ int loans_review(struct shepherd *s)
 
 int files_recall_ahead(struct shepherd *s)
 {
-	s->loans->pipes.recalled = true; /* their room ends with each call */
-	return loans_recall(s, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN));
+	int r = channels_recall_writing(s);
+
+	return r < 0 ? r : loans_recall(s, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN));
 }
 
 /* Pages of tmpfs count against the control group of whoever makes them, for as long as the file lives. So the deputy
@@ -211,7 +206,7 @@ static int make_pages(struct shepherd *s, const struct shepherd_file *f, const s
 	struct stat st;
 	uint64_t at;
 
-	if (shepherd_moves(s) || fstat(f->own, &st) < 0)
+	if (s->state != SHEPHERD_RUNS || fstat(f->own, &st) < 0)
 		return 0;
 	at = appends ? (uint64_t)st.st_size : m->placed ? m->at : (uint64_t)lseek(f->own, 0, SEEK_CUR);
 	if (at == (uint64_t)st.st_size && at % IMAGE_PAGE && at % IMAGE_PAGE + m->content.len <= IMAGE_PAGE)
@@ -251,8 +246,10 @@ static int take_back(struct shepherd *s, struct shepherd_file *f, int error)
 
 /* Who hears from the guest by a write is to find closed what it has closed. If more has come, that is most likely a
  * call, with which the deputy does it anyway, and at less cost. */
-static int close_first(struct shepherd *s)
+int writes_close_first(struct shepherd *s)
 {
+	if (s->state == SHEPHERD_ENDS)
+		return 0;
 	s->loans->owed_is_due = s->loans->owed_n && link_pending(s->link);
 	return s->loans->owed_is_due ? 0 : deferred_make_soon(s);
 }
@@ -261,7 +258,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_file_write m;
 	struct shepherd_file *f;
-	int r = close_first(s);
+	int r = writes_close_first(s);
 
 	if (r < 0)
 		return r;
@@ -293,30 +290,4 @@ int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t p
 		return -EPROTO;
 	f->bytes += DIRECT_JUMP;
 	return f->own < 0 || lseek(f->own, (off_t)position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
-}
-
-/* Closes what a write has left to a call that did not come, and tells the room of the pipes that were written. */
-int loans_before_sleep(struct shepherd *s)
-{
-	int r = s->loans->owed_is_due && s->link ? close_first(s) : 0;
-
-	return r < 0 ? r : pipe_writes_tell_more(s, &s->loans->pipes);
-}
-
-int pipe_written(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct wire_pipe_write m;
-	int r = wire_pipe_write_decode(&m, body, n), lost = 0;
-
-	if (r == 0)
-		r = close_first(s);
-	if (r < 0)
-		return r;
-	s->bytes_in += m.content.len;
-	r = pipe_writes_make(s, &s->loans->pipes, &m, &lost);
-	if (r == 0)
-		lent_note_used(s, (int)m.fd, m.content.len);
-	if (lost)
-		late_errors_note(s, (int)m.fd, lost);
-	return r;
 }

@@ -208,6 +208,8 @@ int semaphore_access(struct shepherd *s, const uint8_t *body, size_t n)
 	note_use(s->semaphores, x);
 	r = semaphores_tell(s, m.tid);
 	if (r == 0)
+		r = loans_before_reply(s);
+	if (r == 0)
 		r = wire_semaphore_accessed_encode(&answer, link_out(s->link));
 	return r < 0 ? r : call_send_answer(s);
 }

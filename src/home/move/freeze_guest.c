@@ -5,6 +5,7 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
+#include "home/loan/loans.h"
 #include "home/messages.h"
 #include "room.h"
 #include "home/core/calls.h"
@@ -75,6 +76,7 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 
 	s->state = SHEPHERD_MOVES;
 	room_guest_freezes(s);
+	loans_freeze(s);
 	prompt_hurry(&s->relaxed, true);
 	postcopy_settle(s);
 	s->frozen_ns = clock_mono_ns();

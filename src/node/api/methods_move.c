@@ -214,6 +214,8 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 {
 	const char *call = t->last_home_reason == REASON_CALL_HOME ? t->call_counts.last_home : "";
 	char text[ERR_TEXT_MAX], comm[16];
+	json_t *channels = t->shepherd && t->host[0] && req_may_kill(req, t->ruid, t->suid) ? t->shepherd->channels
+											    : NULL;
 	struct policy_id id;
 	bool movable = true;
 	const json_t *one;
@@ -240,14 +242,14 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	else if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
 	tracked_comm(t, comm);
-	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o}", "pid", t->pid, "comm",
-				 json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
+	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid,
+				 "comm", json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
 				 t->move      ? "moving"
 				 : t->host[0] ? "away"
 					      : "home",
 				 "movable", movable, "reasons", reasons, "last_home_reason",
 				 reason_word(t->last_home_reason), "last_home_call", *call ? call : NULL, "calls",
-				 call_counts_json(t), "usage", method_usage(n, t)));
+				 call_counts_json(t), "usage", method_usage(n, t), "channels", channels));
 }
 
 /* A shepherd has looked at it: its refusals are the facts of the process. */

@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/sock.h"
 #include "syscalls/syscalls.h"
+#include "wire/channel.h"
 #include "node/process/call_rate.h"
 #include "node/host/evict.h"
 #include "node/core/control.h"
@@ -65,6 +66,7 @@ static void helper_free(struct helper *h)
 	free(h->counts);
 	free(h->direct);
 	free(h->served);
+	json_decref(h->channels);
 	free(h);
 }
 
@@ -293,6 +295,7 @@ static void greet_shepherd(struct helper *h)
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
 	(void)!helper_send(h, NODE_FRAME(n, helper_say_writes_lost, &(struct wire_helper_say_writes_lost){0}), -1);
+	(void)!helper_send(h, NODE_FRAME(n, helper_say_channels, &(struct wire_helper_say_channels){0}), -1);
 	homecoming_greet(h);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
@@ -529,6 +532,24 @@ static void on_speed(struct helper *h, const struct wire_helper_speed *m)
 			 ev.speed.name, m->mib);
 }
 
+static void on_channels(struct helper *h, struct wire_helper_channels *m)
+{
+	struct wire_lent_channel c;
+	char peer[121], node[NODE_NAME_MAX + 1];
+
+	json_decref(h->channels);
+	h->channels = json_array();
+	while (wire_lent_channel_next(&m->channels, &c)) {
+		wire_str_copy(peer, sizeof(peer), c.peer);
+		wire_str_copy(node, sizeof(node), c.node);
+		(void)json_array_append_new(h->channels, json_pack("{s:i, s:s, s:o*, s:o*, s:o*}", "fd", c.fd, "type",
+								   channel_type_name(c.type), "peer",
+								   peer[0] ? json_text(peer) : NULL, "node",
+								   node[0] ? json_text(node) : NULL, "pid",
+								   node[0] ? json_integer(c.pid) : NULL));
+	}
+}
+
 static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
 
 /* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
@@ -550,12 +571,13 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_measured measured;
 		struct wire_helper_room_ask room_ask;
 		struct wire_helper_writes_lost writes_lost;
+		struct wire_helper_channels channels;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
 		return on_hello(h, body, len);
-	if (type == WIRE_HELPER_AGAIN && !h->greeted)
-		return relink_ask(h, body, len);
+	if ((type == WIRE_HELPER_AGAIN || type == WIRE_HELPER_MEET) && !h->greeted)
+		return relink_ask(h, type, body, len);
 	if (!h->greeted || !(wire_type_from(type) & WIRE_FROM_HELPER))
 		return -EPROTO;
 	if (type == WIRE_HELPER_PREPARED && h->kind == HELPER_AGENT &&
@@ -583,6 +605,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&
 		 wire_helper_writes_lost_decode(&m.writes_lost, body, len) == 0)
 		on_writes_lost(h, &m.writes_lost);
+	else if (type == WIRE_HELPER_CHANNELS && wire_helper_channels_decode(&m.channels, body, len) == 0)
+		on_channels(h, &m.channels);
 	else if (type == WIRE_HELPER_ROOM_ASK && h->kind == HELPER_SHEPHERD &&
 		 wire_helper_room_ask_decode(&m.room_ask, body, len) == 0)
 		homecoming_asked(h, &m.room_ask);

@@ -68,6 +68,7 @@ struct helper {
 	size_t n_counts;
 	struct wire_served_count *served;
 	size_t n_served;
+	struct json_t *channels; /* a shepherd's that are lent, as in the method Why; NULL: not told */
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
 	bool chosen; /* an agent's: a policy has sent its guest for its speed */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shepherds and agents whose link has failed find each other again: src/link/again.c.
- * Promise: who asks is told where the other node is as of now, and gets the connections that come for its link, also
- * one that came a moment earlier. Must not: keep the connection of a link that nobody here can have.
+ * Shepherds and agents whose link has failed find each other again: src/link/again.c. Two agents meet in the same way
+ * for a short cut: src/guest/loan/short_cuts.c. Promise: who asks is told where the other node is as of now, and gets
+ * the connections that come for its link, also one that came a moment earlier. Must not: keep the connection of a link
+ * that nobody here can have.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -129,7 +130,7 @@ bool relink_came(struct node *n, int *fd, uint64_t link_id)
 	struct helper *h;
 
 	for (h = n->helpers; h; h = h->next)
-		if (h->waits && h->link_id == link_id)
+		if (h->waits && link_id && h->link_id == link_id)
 			return pass_connection(h, *fd) == 0;
 	if (!may_be_here(n, link_id))
 		return false;
@@ -149,7 +150,7 @@ static bool is_heard(struct peer *p)
 	return heard;
 }
 
-int relink_ask(struct helper *h, const uint8_t *body, size_t len)
+int relink_ask(struct helper *h, unsigned type, const uint8_t *body, size_t len)
 {
 	struct node *n = h->node;
 	struct wire_helper_where where = {0};
@@ -158,7 +159,7 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	char name[NODE_NAME_MAX + 1];
 	size_t i;
 
-	if (wire_helper_again_decode(&m, body, len) < 0)
+	if (wire_helper_again_decode(&m, body, len) < 0) /* both have these fields */
 		return -EPROTO;
 	loop_remove(take_ptr(h->deadline));
 	h->waits = true;
@@ -168,6 +169,9 @@ int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 	if (p) {
 		where.address = wire_str(p->address);
 		where.port = p->port;
+	} else if (type == WIRE_HELPER_MEET && strcmp(name, n->name) == 0) {
+		where.address = wire_str(n->address);
+		where.port = n->port;
 	}
 	/* Every helper that asks knows this type, and one of an older build skips it. A new type would end its search.
 	 */

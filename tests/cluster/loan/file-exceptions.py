@@ -226,7 +226,7 @@ def beside_splicing_reader(y: Yard, lend: bool) -> str:
 
 def splicing_reader(y: Yard) -> None:
     """The reader of a pipe that the guest has written waits until the guest empties a socket."""
-    occurs(lambda: beside_splicing_reader(y, lend=True), 'deadlock')
+    as_at_home(beside_splicing_reader(y, lend=True), 'answered')
     as_at_home(beside_splicing_reader(y, lend=False), 'answered')
 
 

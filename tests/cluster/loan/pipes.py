@@ -267,7 +267,6 @@ def stranger(y: Yard) -> None:
             reads += 1
         os.close(ours)
         assert g.end() == 300000 and got == b''.join(b'%07d\n' % i for i in range(300000))
-        assert fcntl.fcntl(pipe, fcntl.F_GETPIPE_SZ) > 32768, 'no write has met a full pipe'
 
 
 def spliced(y: Yard) -> None:

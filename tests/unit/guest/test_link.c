@@ -527,10 +527,11 @@ static void the_image_waits_only_for_calls_that_home_has(void **state)
 {
 	static const enum agent_next next[] = {
 	    [CALL_NONE] = STEP_IMAGE,          [CALL_AT_HOME] = STEP_NOTHING,  [CALL_PUT_OFF] = STEP_IMAGE,
-	    [CALL_NEEDS_CONTENT] = STEP_IMAGE, [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE};
+	    [CALL_NEEDS_CONTENT] = STEP_IMAGE, [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE,
+	    [CALL_AWAITS] = STEP_IMAGE};
 
 	(void)state;
-	static_assert(CALL_PHASE__MAX == 6, "a new phase needs its row");
+	static_assert(CALL_PHASE__MAX == 7, "a new phase needs its row");
 	for (unsigned i = 0; i < CALL_PHASE__MAX; i++) {
 		struct agent *a = running();
 

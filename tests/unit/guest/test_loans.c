@@ -19,7 +19,7 @@
 #define OTHER 9
 
 /* A letter for each kind that ends, in the order of loans.def. */
-static const char letters[] = " rwsdioSDT";
+static const char letters[] = " rwsd  SDTC";
 static_assert(sizeof(letters) == LOAN_KIND__MAX + 1, "a new kind needs its letter, and its place in the cases");
 
 static const char *ended_by(unsigned (*events)(const struct loan *l, const void *arg), const void *arg)
@@ -31,7 +31,7 @@ static const char *ended_by(unsigned (*events)(const struct loan *l, const void 
 		struct loan l = loan_of(kind, 1, kind == LOAN_SIGNALS ? -1 : FD);
 
 		l.copy = kind == LOAN_READ ? COPY : -1;
-		if (loan_ends_at(kind, events(&l, arg)))
+		if (letters[kind] != ' ' && loan_ends_at(kind, events(&l, arg)))
 			*to++ = letters[kind];
 	}
 	*to = '\0';
@@ -48,10 +48,10 @@ static void each_kind_against_each_event(void **state)
 	static const struct {
 		unsigned event;
 		const char *ends;
-	} cases[] = {{LOAN_AT_TRIP, "ioS"},         {LOAN_AT_POSITION, "rDT"},  {LOAN_AT_SEEK, "rDT"},
-		     {LOAN_AT_CLOSE, "rwsdDT"},     {LOAN_AT_EXIT, "rwsdD"},    {LOAN_AT_SIGNAL, "io"},
-		     {LOAN_AT_FAULT, "S"},          {LOAN_AT_TERM, "rSD"},      {LOAN_AT_TRIAL, "w"},
-		     {LOAN_AT_RECALL, "rwsdioSDT"}, {LOAN_AT_MOVE, "rwsdioSDT"}};
+	} cases[] = {{LOAN_AT_TRIP, "S"},          {LOAN_AT_POSITION, "rDTC"}, {LOAN_AT_SEEK, "rDTC"},
+		     {LOAN_AT_CLOSE, "rwsdDTC"},   {LOAN_AT_EXIT, "rwsdDC"},   {LOAN_AT_FREEZE, "C"},
+		     {LOAN_AT_FAULT, "S"},         {LOAN_AT_TERM, "rSD"},      {LOAN_AT_TRIAL, "w"},
+		     {LOAN_AT_RECALL, "rwsdSDTC"}, {LOAN_AT_MOVE, "rwsdSDTC"}};
 	unsigned tried = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
@@ -78,23 +78,23 @@ static unsigned of_call(const struct loan *l, const void *arg)
 static void each_kind_against_each_sort_of_call(void **state)
 {
 	static const struct call calls[] = {
-	    {"ioS", SYS_getppid},
-	    {"ioS", SYS_fstat, {FD}},
-	    {"ioS", SYS_pread64, {FD}},
-	    {"ioS", SYS_close, {OTHER}},
-	    {"ioS", SYS_kill, {FD}}, /* no descriptor */
-	    {"rioSDT", SYS_fcntl, {FD, F_SETLK}},
-	    {"rioSDT", SYS_read, {FD}},
-	    {"rioS", SYS_lseek, {COPY}},
-	    {"rwsdioSDT", SYS_close, {FD}},
-	    {"rwsdioSDT", SYS_dup2, {OTHER, FD}},
-	    {"rwsdioSDT", SYS_fcntl, {FD, F_SETFL}},
-	    {"rwsdioSDT", SYS_sendmsg, {OTHER}},
-	    {"rwsdioSDT", SYS_execve},
-	    {"rwsdioSDT", 100000},
-	    {"rwsdioSD", SYS_exit_group, .threads = true},
-	    {"rwsdioSD", SYS_exit},
-	    {"ioS", SYS_exit, .threads = true},
+	    {"S", SYS_getppid},
+	    {"S", SYS_fstat, {FD}},
+	    {"S", SYS_pread64, {FD}},
+	    {"S", SYS_close, {OTHER}},
+	    {"S", SYS_kill, {FD}}, /* no descriptor */
+	    {"rSDTC", SYS_fcntl, {FD, F_SETLK}},
+	    {"rSDTC", SYS_read, {FD}},
+	    {"rS", SYS_lseek, {COPY}},
+	    {"rwsdSDTC", SYS_close, {FD}},
+	    {"rwsdSDTC", SYS_dup2, {OTHER, FD}},
+	    {"rwsdSDTC", SYS_fcntl, {FD, F_SETFL}},
+	    {"rwsdSDTC", SYS_sendmsg, {OTHER}},
+	    {"rwsdSDTC", SYS_execve},
+	    {"rwsdSDTC", 100000},
+	    {"rwsdSDC", SYS_exit_group, .threads = true},
+	    {"rwsdSDC", SYS_exit},
+	    {"S", SYS_exit, .threads = true},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
@@ -105,7 +105,7 @@ static void a_descriptor_has_one_loan(void **state)
 {
 	struct loan direct = {.id = 1, .kind = LOAN_DIRECT, .fds = {FD, COPY}, .fds_n = 2};
 	struct loan same_fd = loan_of(LOAN_READ, 2, COPY), same_id = loan_of(LOAN_READ, 1, OTHER);
-	struct loan device = loan_of(LOAN_DEVICE, 0, OTHER), pipe = loan_of(LOAN_PIPE_IN, 0, 0);
+	struct loan device = loan_of(LOAN_DEVICE, 0, OTHER), pipe = loan_of(LOAN_CHANNEL, 0, 0);
 	struct loan_table t = {0};
 
 	assert_int_equal(loan_add(&t, &direct), 0);

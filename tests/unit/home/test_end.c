@@ -21,6 +21,7 @@
 #include "home/loan/loans.h"
 #include "home/memory/leases.h"
 #include "home/core/link.h"
+#include "../../../src/home/messages.h"
 #include "../../../src/home/orders.h"
 #include "home/move/postcopy.h"
 #include "../../../src/home/step.h"
@@ -87,6 +88,21 @@ void shepherd_kill_guest(struct link *link)
 bool loans_hold_end(const struct shepherd *s)
 {
 	return false;
+}
+
+bool loans_are_awaited(const struct shepherd *s)
+{
+	return false;
+}
+
+int loans_recall_at_end(struct shepherd *s)
+{
+	return 0;
+}
+
+int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
+{
+	return 0;
 }
 
 void loans_await_end(struct shepherd *s)

@@ -97,7 +97,12 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 	return 0;
 }
 
-void loans_note_message(struct shepherd *s, enum wire_type type)
+bool loans_are_awaited(const struct shepherd *s)
+{
+	return false;
+}
+
+void loans_freeze(struct shepherd *s)
 {
 }
 

@@ -10,4 +10,4 @@ test('wire-reasons', executable('test-wire-reasons', 'test_reasons.c', dependenc
 test('wire-generate', python, suite : 'unit',
   args : [files('test_generate.py', '../../../src/wire/generate.py', '../../../src/wire/messages.def', '../../../src/wire/PROTOCOL.md')])
 test('wire-direct', executable('test-wire-direct', 'test_direct.c', dependencies : [wire_dep, cmocka_dep]), suite : 'unit')
-test('wire-pipe-room', executable('test-wire-pipe-room', 'test_pipe_room.c', dependencies : [wire_dep, cmocka_dep]), suite : 'unit')
+test('wire-channel-room', executable('test-wire-channel-room', 'test_channel_room.c', dependencies : [wire_dep, cmocka_dep]), suite : 'unit')
