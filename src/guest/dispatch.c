@@ -26,7 +26,7 @@
 #include "guest/memory/exclusive_shm.h"
 #include "guest/memory/map.h"
 #include "guest/memory/mappings.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
 #include "guest/signal/actions.h"
@@ -186,7 +186,7 @@ static const struct handler {
 
 static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	bool any = semaphores_are_remapped(a, nr, args);
+	bool any = shared_objects_are_touched(a, nr, args);
 
 	for (unsigned i = 0; i < a->kept_n; i++)
 		any |= sysc_touches(nr, args, &a->kept[i]);
@@ -198,8 +198,8 @@ static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t a
 {
 	if (touches_kept(a, nr, args) || abilities_lack(nr) || (a->version < LINK_LOANS && sysc_is_newer(nr, args)))
 		return SYSC_HOME;
-	if (sysc_is(nr, args) == SYSC_IS_FUTEX && semaphores_have(a, args[0]))
-		return sysc_request_semaphore(nr, args, mem, &a->segments);
+	if (sysc_is(nr, args) == SYSC_IS_FUTEX && shared_objects_have(a, args[0]))
+		return sysc_request_object(nr, args, mem, &a->segments);
 	return sysc_request(nr, args, mem, &a->segments);
 }
 
@@ -229,7 +229,7 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 		postcopy_before_remap(a, args[0], args[1], args[2]);
 		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
 	}
-	semaphores_note_call(a, nr, args);
+	shared_objects_note_call(a, nr, args);
 	return true;
 }
 

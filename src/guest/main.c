@@ -20,7 +20,7 @@
 #include "guest/task/nice.h"
 #include "orders.h"
 #include "guest/move/postcopy.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/core/stats.h"
 #include "step.h"
 #include "guest/task/stops.h"
@@ -94,7 +94,7 @@ static bool make_parts(struct agent *a)
 	       (a->cache = cache_new()) && (a->epoch = calloc(1, sizeof(*a->epoch))) && (a->loans = loans_new()) &&
 	       (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
 	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
-	       (a->orders = orders_new()) && (a->semaphores = semaphores_new()) && (a->served = stats_new()) &&
+	       (a->orders = orders_new()) && (a->objects = shared_objects_new()) && (a->served = stats_new()) &&
 	       (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
 }
 

@@ -15,7 +15,7 @@
 #include "guest/memory/dedup.h"
 #include "guest/memory/file_pages.h"
 #include "guest/memory/map.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/memory/unmapped.h"
 #include "guest/move/arrive.h"
 #include "guest/move/leave.h"
@@ -129,7 +129,7 @@ static const struct message urgent[] = {
 
 static const struct message ordinary[] = {
     {WIRE_REPLY, AGENT_RUNNING, AGENT_RUNNING, EPOCH_REPLY, .body = agent_reply},
-    {WIRE_SEMAPHORE_ACCESSED, AGENT_RUNNING, AGENT_RUNNING, EPOCH_REPLY, .body = semaphore_accessed},
+    {WIRE_OBJECT_ACCESSED, AGENT_RUNNING, AGENT_RUNNING, EPOCH_REPLY, .body = object_accessed},
     {WIRE_SEMAPHORE_WORDS, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .body = semaphore_words},
     {WIRE_ACTIONS, AGENT_RUNNING, AGENT_RUNNING, .body = actions_told},
     {WIRE_COARSE_CLOCK, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .body = agent_clock_coarse},

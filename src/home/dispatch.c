@@ -12,7 +12,7 @@
 #include "home/core/partial_io.h"
 #include "home/loan/loans.h"
 #include "home/memory/map.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/memory/unmapped.h"
 #include "home/signal/ignored_signals.h"
 #include "home/signal/signals.h"
@@ -43,7 +43,7 @@ static int check_permitted(struct deputy *d)
 	/* The kernel would end the other threads, and the main one could change under our hands. */
 	if (sysc_begins_program(m->nr, m->args) && d->s->threads_n > 1)
 		return -EPERM;
-	r = sysc_suits_semaphore(m->nr, m->args) && semaphores_have(d->s, m->args[0]) ? 0
+	r = sysc_suits_object(m->nr, m->args) && shared_objects_have(d->s, m->args[0]) ? 0
 										      : sysc_permitted(m->nr, m->args);
 	return r < 0 ? r : sysc_covered(m->nr, m->args, m->segments.data, m->segments.len);
 }

@@ -23,7 +23,7 @@
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/move/retry.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/core/stats.h"
 #include "home/loan/signals.h"
 #include "home/signal/signals.h"
@@ -154,7 +154,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->maxrss = maxrss_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
 	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
-	       (s->semaphores = semaphores_new()) && (s->served = stats_new()) && (s->signals = signals_new()) &&
+	       (s->objects = shared_objects_new()) && (s->served = stats_new()) && (s->signals = signals_new()) &&
 	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
 	       (s->owners = idmap_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
 }

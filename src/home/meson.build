@@ -9,7 +9,7 @@ home_sources = files(
     'loan/sharers.c', 'loan/short_cuts.c', 'loan/signals.c', 'loan/stirs.c', 'loan/stream.c', 'loan/temporary.c', 'loan/watches.c',
     'loan/write.c',
   'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/leases.c', 'memory/map.c', 'memory/mappings.c',
-    'memory/nscd.c', 'memory/semaphores.c', 'memory/unmapped.c',
+    'memory/nscd.c', 'memory/shared_objects.c', 'memory/unmapped.c',
   'move/comehome.c', 'move/freeze.c', 'move/freeze_guest.c', 'move/leave.c', 'move/linger.c', 'move/next_host.c', 'move/per_cpu.c',
     'move/postcopy.c', 'move/precopy.c', 'move/relay.c', 'move/retry.c', 'move/room.c',
   'signal/actions.c', 'signal/cpu_faults.c', 'signal/ignored_signals.c', 'signal/jobctl.c', 'signal/signals.c',

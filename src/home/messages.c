@@ -15,7 +15,7 @@
 #include "home/memory/dedup.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/memory/file_pages.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/memory/unmapped.h"
 #include "home/move/next_host.h"
 #include "home/move/postcopy.h"
@@ -147,7 +147,7 @@ static const struct message {
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, preexec_gone},
     {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told},
     {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
-    {WIRE_SEMAPHORE_ACCESS, RUNS | MOVES, semaphore_access},
+    {WIRE_OBJECT_ACCESS, RUNS | MOVES, object_access},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
     {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},
     {WIRE_GUEST_DIED, RUNS | MOVES, guest_died},

@@ -171,7 +171,7 @@ bool alone_holds_lock(const struct image_maps *m, uint64_t list,
 	bool any = false;
 
 	for (size_t i = 0; i < m->n; i++)
-		any |= (m->v[i].flags & VMA_FILED) != 0;
+		any |= (m->v[i].flags & (VMA_FILED | VMA_AT_HOME)) != 0;
 	/* Each entry lies in its mutex and begins with the address of the next; bit 0 marks a PI mutex. */
 	for (int n = 0; any && at && n < ROBUST_LIST_LIMIT && read(ctx, at, &at, sizeof(at)) == 0; n++) {
 		const struct image_vma *v;
@@ -180,7 +180,7 @@ bool alone_holds_lock(const struct image_maps *m, uint64_t list,
 		if (at == list)
 			return false;
 		v = maps_find(m, at);
-		if (v && (v->flags & VMA_FILED))
+		if (v && (v->flags & (VMA_FILED | VMA_AT_HOME)))
 			return true;
 	}
 	return false;

@@ -145,7 +145,7 @@ uint64_t guards_encode(const struct image_maps *guards, const struct image_vma *
 				 .offset = file                      ? v->offset + (at - v->start)
 					   : v->flags & VMA_NAMELESS ? alone_place(v, at)
 								     : 0,
-				 .prot = v->flags & VMA_SEMAPHORE ? PROT_NONE : v->prot,
+				 .prot = v->flags & VMA_AT_HOME ? PROT_NONE : v->prot,
 				 .flags = v->flags & VMA_TRAVELS,
 				 .file = file};
 	if (v->flags & VMA_VDSO)

@@ -53,13 +53,13 @@ enum vma_flag {
 	VMA_NAMELESS = 1 << 23, /* shared, without a file that has a name: alone.h */
 	VMA_FILED = 1 << 24, /* is treated so, but is a file, which keeps what is in it */
 	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
-	VMA_SEMAPHORE = 1 << 26, /* of sem_open(3). It stays at home, and is PROT_NONE in an image and on a host */
+	VMA_AT_HOME = 1 << 26, /* a shared object that stays there, and is PROT_NONE in an image and on a host: at_home.h */
 	VMA_RESERVED = 1 << 27, /* has no page, and is not searched for any: sparse.h */
 	VMA_ACCOUNTED = 1 << 28, /* counts as committed memory */
 	VMA_KEYED = 1 << 29, /* by pkey_mprotect(2); it confines */
 };
 /* Flags of a mapping in an image. */
-#define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_SEMAPHORE)
+#define VMA_TRAVELS (0x07ffU | VMA_LOCKED | VMA_NAMELESS | VMA_FILED | VMA_AT_HOME)
 #define IMAGE_LIMIT_RESERVE (2 * IMAGE_PAGE) /* of RLIMIT_AS and RLIMIT_DATA, which a guest leaves for coming home */
 #define IMAGE_LOCKED_MAX (64ULL << 10) /* bytes of locked memory that travel: what secrets are kept in */
 /* Flags that a rebuilt mapping gets by madvise(2). */

@@ -24,6 +24,7 @@
 #include "../base/threads.h"
 #include "../wire/reasons.h"
 #include "alone.h"
+#include "at_home.h"
 #include "io_uring.h"
 #include "pages.h"
 #include "procfs_live.h"
@@ -339,7 +340,7 @@ static void check_maps(struct inspect *x, pid_t pid, const struct image_maps *m,
 		if (v->flags & (VMA_VDSO | VMA_VVAR))
 			continue;
 		if ((alone && (v->flags & VMA_NAMELESS)) ||
-		    (v->flags & (VMA_SEMAPHORE | VMA_DONTFORK)) == VMA_SEMAPHORE)
+		    (v->flags & (VMA_AT_HOME | VMA_DONTFORK)) == VMA_AT_HOME)
 			; /* it is shared with nobody, or stays at home */
 		else if ((v->flags & VMA_SHARED) && (v->flags & VMA_MAYWRITE))
 			add_shared(x, pid, v);
@@ -670,6 +671,7 @@ static int read_maps(const struct inspect *x, struct image_maps *maps, pid_t pid
 
 static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool descriptors, struct err *e)
 {
+	bool alone;
 	pid_t ppid;
 	int r;
 
@@ -677,12 +679,15 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	r = check_task(ret, pid, &ppid, e);
 	if (r <= 0)
 		return r;
+	at_home_forget(maps);
 	r = read_maps(ret, maps, pid, e);
 	if (r < 0)
 		return r;
 	check_timed_waits(ret, pid);
 	check_rings(ret, pid, maps);
-	check_maps(ret, pid, maps, alone_with_memory(pid, maps, &ret->shares_with));
+	alone = alone_with_memory(pid, maps, &ret->shares_with);
+	at_home_choose(pid, maps, alone);
+	check_maps(ret, pid, maps, alone || alone_with_memory(pid, maps, &ret->shares_with));
 	r = check_beside_maps(ret, pid, ppid, descriptors, e);
 	if (r == 0)
 		check_pages(ret, pid, maps);

@@ -210,7 +210,7 @@ static int clear_piece(struct builder *b, const struct image_vma *c, const struc
 
 static bool is_adapted(const struct builder *b, const struct image_vma *c, const struct image_vma *t)
 {
-	return t && !(c->flags & (VMA_VDSO | VMA_VVAR | VMA_SEMAPHORE)) && !is_stale(b, c, t);
+	return t && !(c->flags & (VMA_VDSO | VMA_VVAR | VMA_AT_HOME)) && !is_stale(b, c, t);
 }
 
 static bool is_emptied(const struct image_vma *t)
@@ -499,8 +499,7 @@ int builder_set_current(struct builder *b, const struct image_maps *maps, struct
 
 		if (v.file)
 			v.file = maps_file(&b->current, maps->files[v.file - 1].dev, maps->files[v.file - 1].ino);
-		if (v.file && (v.flags & VMA_SHARED))
-			v.flags |= b->current.files[v.file - 1].flags;
+		maps_mark(&b->current, &v);
 		if (!v.file != !maps->v[i].file || maps_append(&b->current, &v) < 0)
 			return err_set(e, -ENOMEM, "no memory for the list of mappings");
 	}

@@ -325,7 +325,15 @@ bool maps_is_nameless(const char *name)
 	return strcmp(name, "/dev/zero (deleted)") == 0 || strncmp(name, "[anon_shmem:", 12) == 0;
 }
 
-bool maps_is_semaphore(const char *name, const char *perms)
+void maps_mark(const struct image_maps *m, struct image_vma *v)
+{
+	if (v->file && (v->flags & VMA_SHARED))
+		v->flags |= m->files[v->file - 1].flags;
+	if (v->flags & VMA_AT_HOME)
+		v->flags &= ~(uint32_t)VMA_NAMELESS;
+}
+
+static bool is_semaphore(const char *name, const char *perms)
 {
 	return strncmp(perms, "rw-s", 4) == 0 && strstr(name, SEMAPHORES); /* behind the path of a chroot, too */
 }
@@ -372,8 +380,6 @@ static int parse_vma(struct image_maps *m, const char *line)
 		v.file = maps_file(m, major << 32 | minor, ino);
 		if (!v.file)
 			return -ENOMEM;
-		if (v.flags & VMA_SHARED)
-			v.flags |= m->files[v.file - 1].flags;
 	} else {
 		v.offset = 0;
 	}
@@ -385,13 +391,14 @@ static int parse_vma(struct image_maps *m, const char *line)
 		v.flags |= VMA_VVAR;
 	} else if ((v.flags & VMA_SHARED) && maps_is_nameless(name)) {
 		v.flags |= VMA_NAMELESS;
-	} else if (ino && !v.offset && v.end - v.start == IMAGE_PAGE && maps_is_semaphore(name, perms)) {
-		v.flags |= VMA_SEMAPHORE;
+	} else if (ino && !v.offset && v.end - v.start == IMAGE_PAGE && is_semaphore(name, perms)) {
+		v.flags |= VMA_AT_HOME;
 	} else if (ino && strcmp(name, URING_NAME) == 0) {
 		v.flags |= VMA_RING;
 	} else if (strncmp(name, "[stack]", 7) == 0) {
 		v.flags |= VMA_GROWSDOWN;
 	}
+	maps_mark(m, &v);
 	return maps_append(m, &v);
 }
 
@@ -551,8 +558,8 @@ int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr)
 
 	if (r == -ENOTTY)
 		return maps_read(m, pid, false, NULL);
-	if (r == 0 && v.file && (v.flags & VMA_SHARED))
-		v.flags |= m->files[v.file - 1].flags;
+	if (r == 0)
+		maps_mark(m, &v);
 	return r < 0 ? r : maps_replace(m, &v);
 }
 

@@ -55,7 +55,7 @@ bool maps_read_head(pid_t pid, const struct image_vma *v, void *ret, size_t n);
 
 /* Is that the name of shared memory without a file? What it is called in /proc/PID/maps is up to its owner, too. */
 bool maps_is_nameless(const char *name);
-bool maps_is_semaphore(const char *name, const char *perms); /* by these columns of the list */
+void maps_mark(const struct image_maps *m, struct image_vma *v); /* a shared mapping gets the flags of its file */
 
 int maps_append(struct image_maps *m, const struct image_vma *v) _must_check_;
 int maps_copy(struct image_maps *to, const struct image_maps *from) _must_check_; /* -ENOMEM leaves it empty */

@@ -159,7 +159,7 @@ static int name_file(struct entry *x, const struct entries *deputy)
 	if (at->end < x->end)
 		x->end = at->end;
 	x->perms[3] = at->perms[3];
-	if (x->perms[0] == '-' && maps_is_semaphore(at->name, at->perms))
+	if (strncmp(x->perms, "---s", 4) == 0) /* a shared object that has stayed at home */
 		memcpy(x->perms, at->perms, sizeof(x->perms));
 	x->dev = at->dev;
 	x->dev_len = at->dev_len;

@@ -241,7 +241,7 @@ int sysc_covered(unsigned nr, const uint64_t args[6], const uint8_t *segments, s
 		return -EPROTO;
 	if (!row || !all_reached(&l))
 		return -EPERM;
-	which = sysc_semaphore_case(row, args);
+	which = sysc_object_case(row, args);
 	if (!which)
 		(void)sysc_decide(row, args, &which);
 	for (unsigned i = 0; i < l.n; i++) {

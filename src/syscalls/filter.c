@@ -71,6 +71,8 @@ static int make_ranges(struct program *p)
 	for (unsigned nr = 0; nr <= sysc_max() && r == 0; nr++) {
 		const struct sysc_row *row = p->f.first_lacking && nr >= p->f.first_lacking ? NULL : sysc_row(nr);
 
+		if (row && p->f.objects.end && sysc_is(nr, (const uint64_t[6]){0}) == SYSC_IS_FUTEX2)
+			row = NULL;
 		if (row && is_tested(row, p))
 			r = add_range(p, nr, row, 0);
 		else if (row && row->cls == SYSC_NATIVE)
@@ -246,8 +248,8 @@ static int emit_row(struct program *p, const struct sysc_row *row)
 
 	for (unsigned i = 0; d->range && r == 0 && i < p->f.nkept; i++)
 		r = emit_range(p, &p->f.kept[i]);
-	if (r == 0 && row->nr == SYS_futex && p->f.semaphores.end) /* its operation passes for a length */
-		r = emit_range(p, &p->f.semaphores);
+	if (r == 0 && row->nr == SYS_futex && p->f.objects.end) /* its operation, which may be 0, passes for a length */
+		r = emit_range(p, &(struct sysc_range){p->f.objects.start - 1, p->f.objects.end});
 	if (r == 0 && row->cls == SYSC_NATIVE)
 		return emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
 	for (unsigned i = 0; r == 0 && i < cases_to_test(d); i++)

@@ -295,7 +295,7 @@ unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const s
 	return d->otherwise;
 }
 
-const struct sysc_case *sysc_semaphore_case(const struct sysc_row *row, const uint64_t args[6])
+const struct sysc_case *sysc_object_case(const struct sysc_row *row, const uint64_t args[6])
 {
 	for (unsigned i = 0; row && i < row->detail->ncases; i++) {
 		const struct sysc_case *c = &row->detail->cases[i];
@@ -306,9 +306,9 @@ const struct sysc_case *sysc_semaphore_case(const struct sysc_row *row, const ui
 	return NULL;
 }
 
-bool sysc_suits_semaphore(unsigned nr, const uint64_t args[6])
+bool sysc_suits_object(unsigned nr, const uint64_t args[6])
 {
-	return sysc_semaphore_case(sysc_row(nr), args);
+	return sysc_object_case(sysc_row(nr), args);
 }
 
 const struct sysc_arg *sysc_arg_of(const struct sysc_row *row, const struct sysc_case *c, unsigned i)

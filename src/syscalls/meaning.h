@@ -66,6 +66,7 @@ enum sysc_meaning {
 	SYSC_IS_MADVISE,
 	SYSC_IS_BARRIER,
 	SYSC_IS_FUTEX,
+	SYSC_IS_FUTEX2, /* its words may be anywhere */
 	SYSC_IS_SLEEP,
 	SYSC_IS_RESTART,
 	SYSC_IS_CLOCK, /* reads the one in its first argument */

@@ -559,10 +559,10 @@ enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct s
 	return cls == SYSC_FORWARD ? forward(row, c, args, mem, out) : cls;
 }
 
-enum sysc_class sysc_request_semaphore(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
+enum sysc_class sysc_request_object(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
 				       struct buf *out)
 {
-	const struct sysc_case *c = sysc_semaphore_case(sysc_row(nr), args);
+	const struct sysc_case *c = sysc_object_case(sysc_row(nr), args);
 
 	return c ? forward(sysc_row(nr), c, args, mem, out) : SYSC_HOME;
 }

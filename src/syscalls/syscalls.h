@@ -71,10 +71,10 @@ struct sysc_memory {
  * segments appended to *out, or SYSC_HOME (also when an argument cannot be read: home will say -EFAULT itself),
  * SYSC_AGENT, SYSC_EXIT, SYSC_NOSYS, or SYSC_NATIVE (let the kernel of the host run it: seccomp CONTINUE). */
 enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out);
-/* The same for a call whose first argument points to a named semaphore: SYSC_FORWARD or SYSC_HOME. */
-enum sysc_class sysc_request_semaphore(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
+/* The same for a call whose first argument points into a shared object at home: SYSC_FORWARD or SYSC_HOME. */
+enum sysc_class sysc_request_object(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
 				       struct buf *out);
-bool sysc_suits_semaphore(unsigned nr, const uint64_t args[6]); /* is such a call forwarded, and so permitted? */
+bool sysc_suits_object(unsigned nr, const uint64_t args[6]); /* is such a call forwarded, and so permitted? */
 
 /* Shepherd: bytes of scratch memory that these segments need; -EPROTO when they are malformed. */
 ssize_t sysc_scratch_size(const uint8_t *segments, size_t n);
@@ -140,7 +140,7 @@ struct sysc_fence {
 	/* Calls that would change mappings in one of these are asked; so are, now and then, some near them. */
 	const struct sysc_range *kept;
 	unsigned nkept;
-	struct sysc_range semaphores; /* the same for futex(2) with its word in there; it may be empty */
+	struct sysc_range objects; /* the same for futex(2) with its word in there; it may be empty */
 	unsigned first_lacking; /* calls from this number on are asked, as the kernel lacks them; 0: none */
 };
 

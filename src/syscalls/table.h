@@ -144,7 +144,7 @@ extern const unsigned sysc_row_count;
 /* The class that holds for these arguments (memory not looked at) and, in *ret_case, the case or NULL. Returns an
  * enum sysc_class or CASE_ASK. */
 unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const struct sysc_case **ret_case);
-const struct sysc_case *sysc_semaphore_case(const struct sysc_row *row, const uint64_t args[6]); /* or NULL */
+const struct sysc_case *sysc_object_case(const struct sysc_row *row, const uint64_t args[6]); /* or NULL */
 
 /* Argument i of the call under the given case (may be NULL); i < nargs. */
 const struct sysc_arg *sysc_arg_of(const struct sysc_row *row, const struct sysc_case *c, unsigned i);

@@ -126,7 +126,7 @@ struct agent {
 	struct nice *nice;
 	struct orders *orders;
 	struct agent_postcopy *postcopy;
-	struct semaphores *semaphores;
+	struct shared_objects *objects;
 	struct served *served;
 	struct twins *twins;
 	struct agent_waits *waits;

@@ -121,6 +121,8 @@ static int make_present(struct agent *a, uint64_t addr, size_t n)
 	postcopy_present(a, addr, n);
 	if (!agent_in_file_range(a, addr, n))
 		return 0;
+	if (agent_has_kind(a, VMA_AT_HOME, addr, addr + n))
+		return -EFAULT;
 	for (uint64_t p = addr & ~(IMAGE_PAGE - 1); p < addr + n; p += IMAGE_PAGE) {
 		const struct image_vma *v = maps_find(&a->b.target, p);
 		int r = v && v->file && !agent_has_page(a, p) ? fetch_page(a, p) : 0;

@@ -14,7 +14,7 @@ enum thread_phase {
 	THREAD_DUE, /* home has made the thread or process `child`; it waits for its turn to do so here */
 	THREAD_MAKES, /* it is about to make the thread `child`, which home has already */
 	THREAD_LENDS, /* its own child has our memory, in vfork(): it stands until then */
-	THREAD_ACCESSES, /* home makes one of its instructions, and it stands until then: memory/semaphores.c */
+	THREAD_ACCESSES, /* home makes one of its instructions, and it stands until then: memory/shared_objects.c */
 	THREAD_STACKLESS, /* a handler could not begin: it stands, and home decides */
 	THREAD_LEAVES, /* home's thread has ended, and this one is about to */
 	THREAD_PHASE__MAX
@@ -165,7 +165,7 @@ struct guest_thread {
 	struct sigframe_context *returns; /* what rt_sigreturn() brings back; owned. NULL: does not return */
 	enum signal_phase signal;
 	struct guest_trap trap;
-	struct access access; /* its last to a semaphore */
+	struct access access; /* its last to a shared object */
 	uint64_t access_ns; /* when home was last asked for one */
 	unsigned swaps_lost; /* of those, in a row */
 	uint64_t fault_page; /* of a file, for which it has waited last */

@@ -11,7 +11,7 @@
  */
 #include "mappings.h"
 #include "guest/core/memory.h"
-#include "semaphores.h"
+#include "shared_objects.h"
 #include "guest/core/threads.h"
 #include "guest/stub/windows.h"
 
@@ -78,7 +78,7 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 			   m->files[v->file - 1].ino == a->memfd_ino) {
 			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
 			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
-			v->flags |= semaphores_have(a, v->start) ? VMA_SEMAPHORE : 0;
+			v->flags |= shared_objects_have(a, v->start) ? VMA_AT_HOME : 0;
 			if (!v->file)
 				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
 		} else if (v->flags & VMA_NAMELESS) {

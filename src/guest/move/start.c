@@ -11,7 +11,7 @@
 #include "guest/core/forward.h"
 #include "guest/task/nice.h"
 #include "postcopy.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/core/affinity.h"
 #include "guest/core/threads.h"
 #include "guest/signal/cpu_faults.h"
@@ -110,14 +110,14 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 			       .direct_ip = own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0,
 			       .kept = kept,
 			       .nkept = a->kept_n,
-			       .semaphores = semaphores_span(a),
+			       .objects = shared_objects_span(a),
 			       .first_lacking = abilities_first_lacking()};
 
-	if (f.semaphores.end && f.nkept == 1)
-		kept[f.nkept++] = f.semaphores;
-	else if (f.semaphores.end)
-		kept[1] = (struct sysc_range){MIN(kept[1].start, f.semaphores.start),
-					      MAX(kept[1].end, f.semaphores.end)};
+	if (f.objects.end && f.nkept == 1)
+		kept[f.nkept++] = f.objects;
+	else if (f.objects.end)
+		kept[1] = (struct sysc_range){MIN(kept[1].start, f.objects.start),
+					      MAX(kept[1].end, f.objects.end)};
 	return sysc_filter(&f, ret, ret_count);
 }
 

@@ -21,7 +21,7 @@
 #include "nice.h"
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/time/sleeps.h"
 #include "guest/move/start.h"
 #include "guest/core/threads.h"
@@ -133,7 +133,7 @@ static void handle_stop(struct guest_thread *g)
 /* 1: home's word is awaited. */
 static int ask_about_fault(struct guest_thread *g)
 {
-	int r = g->phase == THREAD_ACCESSES ? 1 : semaphore_fault(g);
+	int r = g->phase == THREAD_ACCESSES ? 1 : object_fault(g);
 
 	return r != 0 ? r : cpu_fault_ask(g);
 }

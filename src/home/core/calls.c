@@ -35,7 +35,7 @@
 #include "home/task/maxrss.h"
 #include "partial_io.h"
 #include "restart.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/loan/signals.h"
 #include "home/signal/signals.h"
 #include "home/step.h"
@@ -75,7 +75,7 @@ int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, st
 	int r = coarse_clock_tell(s, call);
 
 	if (r == 0)
-		r = semaphores_tell(s, call->tid);
+		r = shared_objects_tell(s, call->tid);
 	if (r == 0)
 		r = loans_before_reply(s);
 	if (r == 0)

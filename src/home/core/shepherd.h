@@ -118,7 +118,7 @@ struct shepherd {
 	struct precopy *precopy;
 	struct procfs *procfs;
 	struct retry *retry;
-	struct semaphores *semaphores;
+	struct shared_objects *objects;
 	struct served *served;
 	struct signals *signals;
 	struct spare *spares;

@@ -5,11 +5,13 @@
  *
  * Whatever its file system, a file is not direct if its descriptor is SYSC_DIRECT_FDS or higher; if it is open for
  * writing and is set-user-ID or set-group-ID, or the process has an RLIMIT_FSIZE; or if it is a standard stream of a
- * process whose parent is outside the node's container. The host refuses it if the process has a writable shared
+ * process whose parent is outside the node's container; or if shared memory of the process has stayed at home, in
+ * which a call of the host's kernel would find no buffer. The host refuses it if the process has a writable shared
  * mapping of a file other than a named semaphore or Java's statistics, or if an open there has lately been too slow
  * (guest/loan/direct_offers.c).
  */
 #include "direct_table.h"
+#include "home/memory/shared_objects.h"
 #include "lent.h"
 #include "sharers.h"
 
@@ -191,7 +193,7 @@ static bool may_be_from_outside(const struct shepherd *s, const struct direct_fi
 
 bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f)
 {
-	if (!find_numbers(s, fd, f))
+	if (!shared_objects_are_semaphores(s) || !find_numbers(s, fd, f))
 		return false;
 	for (size_t i = 0; i < f->loan.fds_n; i++) {
 		if (files_is_lent(s, f->loan.fds[i]) || direct_has_number(s, f->loan.fds[i]))

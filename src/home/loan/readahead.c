@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "image/at_home.h"
 
 #define WORTH_BYTES (64 << 10)
 #define ZFS_MAGIC 0x2fc12fc1 /* ZFS_SUPER_MAGIC in include/sys/fs/zfs.h of OpenZFS */
@@ -80,7 +81,7 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 	f.own = own = proc_copy_fd(s->pid, fd);
 	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
 	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
-	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) ||
+	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) || at_home_has_inode(&s->maps, st.st_ino) ||
 	    !(lent = lent_add(s, f)))
 		return 0;
 	(void)take_fd(&own);

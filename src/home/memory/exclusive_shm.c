@@ -162,7 +162,7 @@ static void choose_files(struct shepherd *s)
 		char path[MAPS_LINK_SIZE];
 		uint32_t kind;
 
-		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_SEMAPHORE)) || !v->file ||
+		if (!(v->flags & VMA_SHARED) || (v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_AT_HOME)) || !v->file ||
 		    (first ? f || !(v->prot & PROT_WRITE) : !f))
 			continue;
 		if (first && s->alone->n == FILES_MOST) {
@@ -266,11 +266,24 @@ static bool may_be_sent(struct shepherd *s)
 	bool any = false;
 
 	for (size_t i = 0; i < s->alone->n; i++)
-		any |= !s->alone->v[i].ring && s->maps.files[s->alone->v[i].file - 1].flags;
+		any |= !s->alone->v[i].ring && (s->maps.files[s->alone->v[i].file - 1].flags & VMA_NAMELESS);
 	if (!any || !loans_may_have_sent(s))
 		return false;
 	s->alone->obstacle = MAY_BE_SENT;
 	return true;
+}
+
+/* Of the files that others have, too. We may open those ourselves: shared_objects.c. */
+static void admit_openers(struct shepherd *s)
+{
+	for (const struct image_vma *v = s->maps.v; s->alone->fan && v < s->maps.v + s->maps.n; v++) {
+		char path[MAPS_LINK_SIZE];
+
+		if (!v->file || !find_file(s, v->file) || s->maps.files[v->file - 1].flags)
+			continue;
+		maps_link(path, s->pid, v);
+		(void)fanotify_mark(s->alone->fan, FAN_MARK_REMOVE, FAN_OPEN_PERM, AT_FDCWD, path);
+	}
 }
 
 void exclusive_shm_look(struct shepherd *s)
@@ -295,6 +308,7 @@ void exclusive_shm_look(struct shepherd *s)
 		(void)!look_at_descriptors(s, pid);
 		look_at_mappings(s, pid);
 	}
+	admit_openers(s);
 }
 
 static bool has_files(const struct shepherd *s)

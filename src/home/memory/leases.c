@@ -28,6 +28,7 @@
 
 #include "base/file.h"
 #include "base/log.h"
+#include "image/at_home.h"
 #include "image/twin.h"
 #include "wire/reasons.h"
 
@@ -254,7 +255,7 @@ int leases_take_all(struct shepherd *s, struct err *e)
 		int r;
 
 		if (!(v->flags & VMA_SHARED) || !v->file ||
-		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_SEMAPHORE)))
+		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_AT_HOME)))
 			continue;
 		maps_link(path, s->pid, v);
 		r = maps_cache(s, v, path) ? 0 : lease_by_path(s, path, &lease);
@@ -264,7 +265,7 @@ int leases_take_all(struct shepherd *s, struct err *e)
 			r = leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */
 			continue;
-		if (r < 0)
+		if (r < 0 && !at_home_leave(s->pid, &s->maps, v->file))
 			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
 					  "process %d (%s) stays home: it maps %s for reading, %s%s", s->pid,
 					  s->facts.comm, maps_link_name(path, name, sizeof(name)),

@@ -34,6 +34,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "image/at_home.h"
 #include "wire/reasons.h"
 
 #define HUGE_BLOCK (2U << 20)
@@ -73,8 +74,10 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 	char path[60];
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[4]);
-	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &st) < 0)
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &st) < 0)
 		return errno == ENOENT; /* the kernel will say EBADF */
+	if (at_home_has_inode(&s->maps, st.stx_ino))
+		return false;
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	if (!S_ISREG(st.stx_mode) || st.stx_blksize >= HUGE_BLOCK || ((args[2] & PROT_EXEC) && per_cpu_forbid(s, path)))
 		return false;

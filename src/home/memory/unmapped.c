@@ -17,6 +17,7 @@
 #include "map.h"
 #include "home/move/precopy.h"
 #include "home/step.h"
+#include "shared_objects.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -109,6 +110,7 @@ static void drop_leases(struct shepherd *s)
 	if (!s->unmapped->pause)
 		unmapped_forget(s);
 	leases_drop_unmapped(s);
+	shared_objects_drop_unmapped(s);
 	if (s->unmapped->writer && !s->unmapped->writers_question)
 		end_writers_wait(s);
 }

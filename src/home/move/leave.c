@@ -26,7 +26,7 @@
 #include "home/core/restart.h"
 #include "home/task/procfs.h"
 #include "home/core/heartbeat.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/memory/dedup.h"
 
 #include <errno.h>
@@ -106,9 +106,11 @@ static bool has_mapping(const struct shepherd *s, uint32_t flag)
  * xlayout. */
 static const char *unknown_to_host(const struct shepherd *s, enum link_version version)
 {
+	if (version < LINK_LOANS && !shared_objects_are_semaphores(s))
+		return "has shared memory";
 	if (version >= LINK_LASTING)
 		return NULL;
-	if (has_mapping(s, VMA_SEMAPHORE))
+	if (has_mapping(s, VMA_AT_HOME))
 		return "has a named semaphore";
 	if (s->guarded)
 		return GUARDS_WORDS;
@@ -241,7 +243,7 @@ static int take_shared_files(struct shepherd *s, struct err *e)
 {
 	int r = leases_take_all(s, e);
 
-	return r < 0 ? r : semaphores_take_all(s, e);
+	return r < 0 ? r : shared_objects_take_all(s, e);
 }
 
 /* Both have the same layout. */
@@ -588,7 +590,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 	if (r < 0)
 		return r;
 	if (order->dry_run)
-		return semaphores_take_all(s, e); /* unlike a lease, that holds up nobody */
+		return shared_objects_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);
 	dedup_unannounce(s);
 	if (r == 0 || !ending_thread(s->pid))

@@ -10,6 +10,7 @@
 #include "home/loan/loans.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/deputy.h"
+#include "home/memory/shared_objects.h"
 #include "home/task/follow.h"
 #include "freeze.h"
 #include "home/memory/leases.h"
@@ -75,6 +76,7 @@ void linger_finish(struct shepherd *s)
 	}
 	leases_drop(s);
 	exclusive_shm_drop(s);
+	shared_objects_drop(s);
 	for (;;) {
 		look_at_threads(s);
 		if (ends)

@@ -346,7 +346,7 @@ def refused(y: Yard) -> None:
         assert r == -errno.EPROTONOSUPPORT and 'has a named semaphore' in why, why
         os.truncate(file_of(g), 4096)
         r, _, _, _, why = y.move(g.p.pid, 'h1')
-        assert r == -errno.EBUSY and 'another size' in why, why
+        assert r == 0, why
         assert g('post(a), value(a)') == (0, 1)
 
 

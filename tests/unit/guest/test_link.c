@@ -32,7 +32,7 @@
 #include "guest/move/postcopy.h"
 #include "guest/move/precopy.h"
 #include "guest/task/procfs.h"
-#include "guest/memory/semaphores.h"
+#include "guest/memory/shared_objects.h"
 #include "guest/core/stats.h"
 #include "guest/orders.h"
 #include "guest/memory/dedup.h"
@@ -121,7 +121,7 @@ HANDLER(preexec_gone, "gone")
 HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
 HANDLER(unmapped_asked, "unmapped asked")
-HANDLER(semaphore_accessed, "semaphore")
+HANDLER(object_accessed, "semaphore")
 HANDLER(semaphore_words, "words")
 
 int loans_event(struct agent *a, enum loans_event event)

@@ -30,7 +30,7 @@
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/task/procfs.h"
-#include "home/memory/semaphores.h"
+#include "home/memory/shared_objects.h"
 #include "home/core/stats.h"
 #include "home/signal/signals.h"
 #include "home/memory/dedup.h"
@@ -147,7 +147,7 @@ HANDLER(preexec_peak, "young peak")
 HANDLER(preexec_gone, "young gone")
 HANDLER(procfs_told, "view")
 HANDLER(unmapped_told, "unmapped")
-HANDLER(semaphore_access, "semaphore")
+HANDLER(object_access, "semaphore")
 
 bool signal_loan_is_out(const struct shepherd *unused)
 {

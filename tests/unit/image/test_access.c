@@ -48,6 +48,8 @@ static void decodes(void **state)
 	    {CODE("mov -8(%%r13), %%ecx"), {ACCESS_LOAD, 0x8ff8, 4, 3, .target = 1}},
 	    {CODE("lock add %%r15, (%%r12)"), {ACCESS_ADD, 0x8000, 8, some.r15, .target = -1}},
 	    {CODE("lock xadd %%r15, -4096(%%rsp)"), {ACCESS_ADD, 0x4000, 8, some.r15, .target = 15}},
+	    {CODE("mov %%ecx, 4(%%rdi,%%rbx,8)"), {ACCESS_STORE, 0x16004, 4, 3, .target = -1}},
+	    {CODE("movq $-2, (%%rsp,%%r12)"), {ACCESS_STORE, 0xd000, 8, (uint64_t)-2, .target = -1}},
 	    {CODE("lock cmpxchg %%ecx, 256(%%r12)"), {ACCESS_SWAP, 0x8100, 4, 3, .target = -1}},
 	};
 
@@ -67,12 +69,11 @@ static void decodes(void **state)
 
 static void refuses(void **state)
 {
-	const uint8_t *others[] = {CODE("mov %%rax, (%%rdi)"),       CODE("mov (%%rdi), %%ax"),
-				   CODE("mov (%%rdi), %%al"),        CODE("mov (%%edi), %%rax"),
-				   CODE("mov %%fs:(%%rdi), %%rax"),  CODE("mov 8(%%rip), %%rax"),
-				   CODE("mov (%%rdi,%%rcx), %%rax"), CODE("mov (%%rsp,%%r12), %%rax"),
+	const uint8_t *others[] = {CODE("mov (%%rdi), %%ah"), CODE("mov (%%edi), %%rax"), CODE("movzbw (%%rdi), %%ax"),
+				   CODE("mov %%fs:(%%rdi), %%rax"), CODE("mov 8(%%rip), %%rax"), CODE("mov 8(,%%rdi,8), %%rax"),
+				   CODE(".byte 0xf0, 0x8b, 0x07"), /* a load with a lock */
 				   CODE(".byte 0x48, 0x8b, 0xc7"), /* mov %rdi, %rax */
-				   CODE("add %%rax, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),
+				   CODE("orl $1, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),
 				   CODE("movups (%%rdi), %%xmm0")};
 	struct user_regs_struct steps = some;
 	struct access x;
@@ -81,6 +82,17 @@ static void refuses(void **state)
 		assert_false(access_decode(others[i] + 1, &some, &x));
 	REG_FLAGS(&steps) |= REG_FLAG_STEP;
 	assert_false(access_decode(CODE("mov (%%rdi), %%rax") + 1, &steps, &x));
+}
+
+/* What home would leave in memory. */
+static uint64_t made_by(const struct access *x, uint64_t word)
+{
+	uint64_t old = 0, sum = word + x->operand;
+
+	memcpy(&old, &word, x->bytes);
+	if (x->op != ACCESS_LOAD && !access_has_failed(x, old))
+		memcpy(&word, x->op == ACCESS_ADD ? &sum : &x->operand, x->bytes);
+	return word;
 }
 
 /* Makes the instruction here, with the word at rdi, and compares. */
@@ -96,7 +108,8 @@ static void refuses(void **state)
 				 : "D"(&memory)                                                                \
 				 : "memory", "cc");                                                            \
 		assert_true(access_decode(CODE(text) + 1, &regs, &x));                                         \
-		access_complete(&x, (size) == 4 ? (uint32_t)(word) : (word), &regs);                           \
+		assert_true(x.bytes == (size) && memory == made_by(&x, (word))); \
+		access_complete(&x, (word), &regs);                           \
 		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);                       \
 		assert_int_equal(regs.eflags, flags &STATUS);                                                  \
 	} while (0)
@@ -118,6 +131,28 @@ static void completes_as_the_processor(void **state)
 
 		COMPARE("mov (%%rdi), %%rcx", 8, word, a, c);
 		COMPARE("mov (%%rdi), %%ecx", 4, word, a, c);
+		COMPARE("mov (%%rdi), %%cx", 2, word, a, c);
+		COMPARE("mov (%%rdi), %%cl", 1, word, a, c);
+		COMPARE("movzbl (%%rdi), %%ecx", 1, word, a, c);
+		COMPARE("movzwl (%%rdi), %%ecx", 2, word, a, c);
+		COMPARE("movsbl (%%rdi), %%ecx", 1, word, a, c);
+		COMPARE("movswq (%%rdi), %%rcx", 2, word, a, c);
+		COMPARE("movslq (%%rdi), %%rcx", 4, word, a, c);
+		COMPARE("mov %%rcx, (%%rdi)", 8, word, a, c);
+		COMPARE("mov %%cx, (%%rdi)", 2, word, a, c);
+		COMPARE("mov %%cl, (%%rdi)", 1, word, a, c);
+		COMPARE("movb $-3, (%%rdi)", 1, word, a, c);
+		COMPARE("movw $300, (%%rdi)", 2, word, a, c);
+		COMPARE("movq $-70000, (%%rdi)", 8, word, a, c);
+		COMPARE("xchg %%ecx, (%%rdi)", 4, word, a, c);
+		COMPARE("addl $1000, (%%rdi)", 4, word, a, c);
+		COMPARE("addw $-1, (%%rdi)", 2, word, a, c);
+		COMPARE("lock subq $1, (%%rdi)", 8, word, a, c);
+		COMPARE("sub %%ecx, (%%rdi)", 4, word, a, c);
+		COMPARE("cmp %%rcx, (%%rdi)", 8, word, a, c);
+		COMPARE("cmpb $0, (%%rdi)", 1, word, a, c);
+		COMPARE("cmpl $-1, (%%rdi)", 4, word, a, c);
+		COMPARE("cmpxchg %%cx, (%%rdi)", 2, word, a, c);
 		COMPARE("lock add %%rcx, (%%rdi)", 8, word, a, c);
 		COMPARE("lock add %%ecx, (%%rdi)", 4, word, a, c);
 		COMPARE("lock xadd %%rcx, (%%rdi)", 8, word, a, c);
@@ -127,9 +162,23 @@ static void completes_as_the_processor(void **state)
 	}
 }
 
+static void moves_vectors(void **state)
+{
+	struct user_fpregs_struct vectors;
+	struct access x;
+
+	memset(&vectors, 0x11, sizeof(vectors));
+	assert_true(access_decode(CODE("movss (%%rdi), %%xmm9") + 1, &some, &x));
+	access_load_vector(&x, 0x500000007, &vectors);
+	assert_memory_equal(vectors.xmm_space + 35, ((uint32_t[]){0x11111111, 7, 0, 0, 0, 0x11111111}), 24);
+	assert_true(access_decode(CODE("movsd %%xmm9, 8(%%rdi)") + 1, &some, &x));
+	access_take_vector(&x, &vectors);
+	assert_true(x.op == ACCESS_STORE && x.bytes == 8 && x.addr == 0x6008 && x.operand == 7);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(decodes), cmocka_unit_test(refuses),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(decodes), cmocka_unit_test(refuses), cmocka_unit_test(moves_vectors),
 					   cmocka_unit_test(completes_as_the_processor)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

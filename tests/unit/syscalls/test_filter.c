@@ -286,20 +286,20 @@ static void semaphores(void **state)
 {
 	const struct sysc_range two[] = {kept, {0x7f0000001000, 0x7f0000009000}};
 	const struct sysc_fence fence = {OWN_IP, OWN_WORD, DIRECT_IP, two, 2, {0x7f0000003000, 0x7f0000005000}};
-	const uint64_t wake = 1, requeue = 3, at = fence.semaphores.start;
+	const uint64_t wake = 1, requeue = 3, at = fence.objects.start;
 	struct sock_filter *f;
 	unsigned n;
 
 	assert_int_equal(sysc_filter(&fence, &f, &n), 0);
 	assert_true(is_asked(f, n, SYS_futex, at, wake) &&
-		    is_asked(f, n, SYS_futex, fence.semaphores.end - 4, requeue));
+		    is_asked(f, n, SYS_futex, fence.objects.end - 4, requeue));
 	assert_false(is_asked(f, n, SYS_futex, at - 0x1000, wake) || is_asked(f, n, SYS_futex, at + 0x2000, wake));
 	assert_false(is_asked(filter, filter_len, SYS_futex, at, wake));
 	free(f);
 	/* The table alone permits no host such a call. */
 	assert_int_equal(sysc_permitted(SYS_futex, (uint64_t[6]){at, wake}), -EPERM);
-	assert_true(sysc_suits_semaphore(SYS_futex, (uint64_t[6]){at, wake}));
-	assert_false(sysc_suits_semaphore(SYS_futex, (uint64_t[6]){at, requeue}));
+	assert_true(sysc_suits_object(SYS_futex, (uint64_t[6]){at, wake}));
+	assert_false(sysc_suits_object(SYS_futex, (uint64_t[6]){at, requeue}));
 	assert_int_equal(sysc_covered(SYS_futex, (uint64_t[6]){at, 9, 0, at}, NULL, 0), -EPERM);
 }
 

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A named semaphore (sem_open(3)) is a page that the guest may not touch. Each instruction that tries is made at home
- * (src/home/memory/semaphores.c), and so is each wait and wake: dispatch.c.
- * Home's answers bring the words of some, and one of them serves the loads that follow at once (cache/epoch.h).
+ * A shared object that has stayed at home, such as a named semaphore, is memory that the guest may not touch. Each
+ * instruction that tries is made at home (src/home/memory/shared_objects.c), and so is each wait and wake: dispatch.c.
+ * An instruction that image/x86_64/access.c does not know brings the guest home, as does a call with a buffer there.
+ * Home's answers bring the words of some semaphores, and one of them serves the loads that follow at once (cache/epoch.h).
  * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
  * begin a handler or give its image while home's answer is due.
  *
  * A sem_wait() or sem_post() takes two trips, or one right after another trip. A wait that sleeps takes two more, and a
- * post that wakes one more. Futex calls and changes of mappings anywhere in semaphores_span() go to the agent. The
- * futex2 calls fail on a semaphore with EFAULT.
+ * post that wakes one more. Futex calls and changes of mappings anywhere in shared_objects_span() go to the agent. The
+ * futex2 calls bring a guest home that has any such object.
  */
-#include "semaphores.h"
+#include "shared_objects.h"
 #include "exclusive_shm.h"
 #include "guest/core/forward.h"
 #include "guest/loan/loans.h"
@@ -24,7 +25,9 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <linux/futex.h>
 #include <stdlib.h>
+#include <sys/ptrace.h>
 #include <sys/syscall.h>
 
 #include "base/clock.h"
@@ -34,59 +37,63 @@
 #define STOP_NS (25 * NSEC_PER_USEC) /* for the fault and the switches, which no clock of ours sees */
 #define NEXT_NS (100 * NSEC_PER_USEC) /* an access seldom comes alone */
 
-struct semaphores {
+struct shared_objects {
 	struct wire_semaphore_word v[WIRE_SEMAPHORE_WORDS_SEMAPHORES_MAX];
 	size_t n;
 	struct stamp stamp;
 };
 
-struct semaphores *semaphores_new(void)
+struct shared_objects *shared_objects_new(void)
 {
-	return calloc(1, sizeof(struct semaphores));
+	return calloc(1, sizeof(struct shared_objects));
 }
 
-struct sysc_range semaphores_span(const struct agent *a)
+struct sysc_range shared_objects_span(const struct agent *a)
 {
 	const struct image_maps *m = &a->b.target;
 	struct sysc_range span = {0};
 
 	for (size_t i = 0; i < m->n; i++) {
-		if (m->v[i].flags & VMA_SEMAPHORE)
+		if (m->v[i].flags & VMA_AT_HOME)
 			span = (struct sysc_range){span.end ? span.start : m->v[i].start, m->v[i].end};
 	}
 	return span;
 }
 
-bool semaphores_have(const struct agent *a, uint64_t addr)
+bool shared_objects_have(const struct agent *a, uint64_t addr)
 {
 	const struct image_vma *v = maps_find(&a->b.target, addr);
 
-	return v && (v->flags & VMA_SEMAPHORE);
+	return v && (v->flags & VMA_AT_HOME);
 }
 
 static bool closes_one(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	return nr == SYS_munmap && args[0] % IMAGE_PAGE == 0 && args[1] - 1 < IMAGE_PAGE && semaphores_have(a, args[0]);
+	const struct image_vma *v = nr == SYS_munmap ? maps_find(&a->b.target, args[0]) : NULL;
+
+	return v && (v->flags & VMA_AT_HOME) && args[0] == v->start && v->end - v->start - args[1] < IMAGE_PAGE;
 }
 
-bool semaphores_are_remapped(const struct agent *a, unsigned nr, const uint64_t args[6])
+bool shared_objects_are_touched(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
 	const struct image_maps *m = &a->b.target;
 	const struct image_vma *v = m->v + maps_above(m->v, m->n, sizeof(*v), args[0]);
 
+	if (sysc_is(nr, args) == SYSC_IS_FUTEX2)
+		return shared_objects_span(a).end;
 	for (; v < m->v + m->n && sysc_touches(nr, args, &(struct sysc_range){v->start, v->end}); v++) {
-		if (v->flags & VMA_SEMAPHORE)
+		if (v->flags & VMA_AT_HOME)
 			return !closes_one(a, nr, args);
 	}
 	return false;
 }
 
-void semaphores_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
+void shared_objects_note_call(struct agent *a, unsigned nr, const uint64_t args[6])
 {
 	struct image_maps *m = &a->b.target;
 
 	if (closes_one(a, nr, args)) /* it stays listed for a while, as any file that is unmapped */
-		m->v[maps_above(m->v, m->n, sizeof(*m->v), args[0])].flags &= ~(uint32_t)VMA_SEMAPHORE;
+		m->v[maps_above(m->v, m->n, sizeof(*m->v), args[0])].flags &= ~(uint32_t)VMA_AT_HOME;
 }
 
 /* As before a call. 1: only home can keep the order. */
@@ -101,13 +108,13 @@ static int ask_home(struct guest_thread *g)
 {
 	const struct access *x = &g->access;
 	struct agent *a = g->a;
-	struct wire_semaphore_access m = {.tid = g->image->tid,
+	struct wire_object_access m = {.tid = g->image->tid,
 					  .op = (uint8_t)x->op,
 					  .bytes = (uint8_t)x->bytes,
 					  .addr = x->addr,
 					  .operand = x->operand,
 					  .expected = x->expected};
-	int r = wire_semaphore_access_encode(&m, link_out(a->link));
+	int r = wire_object_access_encode(&m, link_out(a->link));
 
 	agent_note_question(g);
 	g->phase = THREAD_ACCESSES;
@@ -116,14 +123,54 @@ static int ask_home(struct guest_thread *g)
 	return r < 0 ? r : agent_send(a);
 }
 
+/* Nobody would release it for a guest that dies. The C library names a robust mutex before it touches that. */
+static bool uses_robust_mutex(struct guest_thread *g)
+{
+	struct robust_list_head head;
+	void *list = NULL;
+	size_t len;
+
+	if (syscall(SYS_get_robust_list, g->t.pid, &list, &len) < 0)
+		return true;
+	return list && (agent_mem_read(g->a, (uintptr_t)list, &head, sizeof(head)) < 0 ||
+			shared_objects_have(g->a, (uintptr_t)head.list_op_pending));
+}
+
+static bool home_can_make(struct guest_thread *g)
+{
+	const struct access *x = &g->access;
+
+	if (g->a->version < LINK_LOANS && (x->op == ACCESS_STORE || x->bytes < sizeof(uint32_t)))
+		return false;
+	return x->addr == (uintptr_t)g->t.info.si_addr && x->addr % x->bytes == 0 &&
+	       (x->op == ACCESS_LOAD || !uses_robust_mutex(g));
+}
+
 static bool decode_fault(struct guest_thread *g)
 {
 	uint8_t code[ACCESS_CODE_BYTES];
+	struct user_fpregs_struct vectors;
 	struct user_regs_struct regs;
 
-	return tracee_get_regs(&g->t, &regs) == 0 && agent_mem_read(g->a, REG_IP(&regs), code, sizeof(code)) == 0 &&
-	       access_decode(code, &regs, &g->access) && g->access.addr == (uintptr_t)g->t.info.si_addr &&
-	       g->access.addr % g->access.bytes == 0;
+	if (tracee_get_regs(&g->t, &regs) < 0 || agent_mem_read(g->a, REG_IP(&regs), code, sizeof(code)) < 0 ||
+	    !access_decode(code, &regs, &g->access) || !home_can_make(g))
+		return false;
+	if (g->access.vector < 0 || g->access.op == ACCESS_LOAD)
+		return true;
+	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
+		return false;
+	access_take_vector(&g->access, &vectors);
+	return true;
+}
+
+static int load_vector(struct guest_thread *g, uint64_t old)
+{
+	struct user_fpregs_struct vectors;
+
+	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
+		return -errno;
+	access_load_vector(&g->access, old, &vectors);
+	return ptrace(PTRACE_SETFPREGS, g->t.pid, NULL, &vectors) < 0 ? -errno : 0;
 }
 
 static int complete_access(struct guest_thread *g, uint64_t old)
@@ -131,6 +178,8 @@ static int complete_access(struct guest_thread *g, uint64_t old)
 	struct user_regs_struct regs;
 	int r = tracee_get_regs(&g->t, &regs);
 
+	if (r == 0 && g->access.vector >= 0 && g->access.op == ACCESS_LOAD)
+		r = load_vector(g, old);
 	if (r == 0) {
 		access_complete(&g->access, old, &regs);
 		r = tracee_set_regs(&g->t, &regs);
@@ -151,7 +200,7 @@ static void go_on(struct guest_thread *g)
 /* A value might show the guest that a signal was sent, which waits while signals are lent. */
 static bool words_hold(const struct agent *a)
 {
-	const struct semaphores *told = a->semaphores;
+	const struct shared_objects *told = a->objects;
 
 	return epoch_holds(a->epoch, &told->stamp, EPOCH_FOR_SEMAPHORES, clock_mono_ns(), false) && !loans_signals(a);
 }
@@ -159,7 +208,7 @@ static bool words_hold(const struct agent *a)
 /* Home has read each semaphore at another moment, and all else that it has said is older. */
 static bool load_here(struct agent *a, const struct access *x, uint64_t *ret)
 {
-	struct semaphores *told = a->semaphores;
+	struct shared_objects *told = a->objects;
 	const struct wire_semaphore_word *w = told->v;
 	uint64_t word;
 
@@ -168,7 +217,7 @@ static bool load_here(struct agent *a, const struct access *x, uint64_t *ret)
 	if (x->op != ACCESS_LOAD || w == told->v + told->n || !words_hold(a))
 		return false;
 	word = x->addr - w->addr < sizeof(word) ? w->first : w->second;
-	*ret = x->bytes == sizeof(word) ? word : (uint32_t)(word >> x->addr % sizeof(word) * CHAR_BIT);
+	*ret = word >> x->addr % sizeof(word) * CHAR_BIT;
 	told->v[0] = *w;
 	told->n = 1;
 	epoch_renew(a->epoch, &told->stamp);
@@ -178,7 +227,7 @@ static bool load_here(struct agent *a, const struct access *x, uint64_t *ret)
 static int leave_to_home(struct guest_thread *g)
 {
 	g->swaps_lost = 0;
-	return agent_bring_home(g->a, g, REASON_SHARED_MEMORY, 0, "it uses a semaphore in a way that needs home");
+	return agent_bring_home(g->a, g, REASON_SHARED_MEMORY, 0, "it uses shared memory in a way that needs home");
 }
 
 static int make_access(struct guest_thread *g)
@@ -199,22 +248,22 @@ static int make_access(struct guest_thread *g)
 	return r < 0 ? r : r > 0 ? leave_to_home(g) : ask_home(g);
 }
 
-int semaphore_fault(struct guest_thread *g)
+int object_fault(struct guest_thread *g)
 {
 	int r;
 
 	if (g->t.stop != TRACEE_SIGNAL || g->t.sig != SIGSEGV || g->t.info.si_code != SEGV_ACCERR ||
-	    !semaphores_have(g->a, (uintptr_t)g->t.info.si_addr))
+	    !shared_objects_have(g->a, (uintptr_t)g->t.info.si_addr))
 		return 0;
 	loop_arrived(g->a->loop, 0);
 	r = make_access(g);
 	return r < 0 ? r : 1;
 }
 
-int semaphore_accessed(struct agent *a, const uint8_t *body, size_t n)
+int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct wire_semaphore_accessed m;
-	struct guest_thread *g = wire_semaphore_accessed_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
+	struct wire_object_accessed m;
+	struct guest_thread *g = wire_object_accessed_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
 	int r;
 
 	if (!g || g->phase != THREAD_ACCESSES)
@@ -233,7 +282,7 @@ int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_semaphore_words m;
 	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
-	struct semaphores *told = a->semaphores;
+	struct shared_objects *told = a->objects;
 
 	if (!g)
 		return -EPROTO;

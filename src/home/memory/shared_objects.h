@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Shared objects of the process, such as named semaphores, which stay at home while it is away. */
+#ifndef GODWIT_HOME_SHARED_OBJECTS_H
+#define GODWIT_HOME_SHARED_OBJECTS_H
+
+#include "home/core/shepherd.h"
+
+struct shared_objects *shared_objects_new(void); /* NULL: out of memory */
+/* The process is about to leave, with those that s->maps lists. */
+int shared_objects_take_all(struct shepherd *s, struct err *e) _must_check_;
+void shared_objects_drop(struct shepherd *s); /* it is home */
+void shared_objects_drop_unmapped(struct shepherd *s); /* those that s->maps no longer lists */
+bool shared_objects_are_semaphores(const struct shepherd *s); /* or there is none */
+bool shared_objects_have(const struct shepherd *s, uint64_t addr);
+int shared_objects_tell(struct shepherd *s, int64_t tid) _must_check_; /* SEMAPHORE_WORDS, just before its answer */
+int object_access(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* OBJECT_ACCESS */
+
+#endif
