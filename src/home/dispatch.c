@@ -44,7 +44,7 @@ static int check_permitted(struct deputy *d)
 	if (sysc_begins_program(m->nr, m->args) && d->s->threads_n > 1)
 		return -EPERM;
 	r = sysc_suits_object(m->nr, m->args) && shared_objects_have(d->s, m->args[0]) ? 0
-										      : sysc_permitted(m->nr, m->args);
+										       : sysc_permitted(m->nr, m->args);
 	return r < 0 ? r : sysc_covered(m->nr, m->args, m->segments.data, m->segments.len);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See at_home.h. Promise: only ordinary files and ordinary shared memory are chosen. By a ring of the kernel, such as that
- * of io_setup(2), something else may still be written into the process. Must not: open the object.
+ * See at_home.h. Promise: only ordinary files and ordinary shared memory are chosen. By a ring of the kernel, such as
+ * that of io_setup(2), something else may still be written into the process. Must not: open the object.
  */
 #include "at_home.h"
 #include "build.h"
@@ -50,8 +50,7 @@ void at_home_choose(pid_t pid, struct image_maps *m, bool alone)
 {
 	for (const struct image_vma *v = m->v; v < m->v + m->n; v++) {
 		if ((v->flags & (VMA_SHARED | VMA_MAYWRITE | VMA_AT_HOME)) == (VMA_SHARED | VMA_MAYWRITE) && v->file &&
-		    !m->files[v->file - 1].flags && !(alone && (v->flags & VMA_NAMELESS)) &&
-		    !at_home_leave(pid, m, v->file))
+		    !(v->flags & VMA_FILED) && !(alone && (v->flags & VMA_NAMELESS)) && !at_home_leave(pid, m, v->file))
 			return; /* the process stays anyway */
 	}
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shared objects that stay at home while their process leaves: all that it neither has alone (alone.h) nor can lease for
- * reading. Their mappings, and their entry in the list of files, have VMA_AT_HOME.
+ * Shared objects that stay at home while their process leaves: all that it neither has alone (alone.h) nor can lease
+ * for reading. Their mappings, and their entry in the list of files, have VMA_AT_HOME.
  */
 #ifndef GODWIT_IMAGE_AT_HOME_H
 #define GODWIT_IMAGE_AT_HOME_H

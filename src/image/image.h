@@ -53,7 +53,8 @@ enum vma_flag {
 	VMA_NAMELESS = 1 << 23, /* shared, without a file that has a name: alone.h */
 	VMA_FILED = 1 << 24, /* is treated so, but is a file, which keeps what is in it */
 	VMA_RING = 1 << 25, /* of io_uring(7); only at home, where it may be treated so, too: io_uring.h */
-	VMA_AT_HOME = 1 << 26, /* a shared object that stays there, and is PROT_NONE in an image and on a host: at_home.h */
+	VMA_AT_HOME =
+	    1 << 26, /* a shared object that stays there, and is PROT_NONE in an image and on a host: at_home.h */
 	VMA_RESERVED = 1 << 27, /* has no page, and is not searched for any: sparse.h */
 	VMA_ACCOUNTED = 1 << 28, /* counts as committed memory */
 	VMA_KEYED = 1 << 29, /* by pkey_mprotect(2); it confines */

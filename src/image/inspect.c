@@ -339,8 +339,7 @@ static void check_maps(struct inspect *x, pid_t pid, const struct image_maps *m,
 
 		if (v->flags & (VMA_VDSO | VMA_VVAR))
 			continue;
-		if ((alone && (v->flags & VMA_NAMELESS)) ||
-		    (v->flags & (VMA_AT_HOME | VMA_DONTFORK)) == VMA_AT_HOME)
+		if ((alone && (v->flags & VMA_NAMELESS)) || (v->flags & (VMA_AT_HOME | VMA_DONTFORK)) == VMA_AT_HOME)
 			; /* it is shared with nobody, or stays at home */
 		else if ((v->flags & VMA_SHARED) && (v->flags & VMA_MAYWRITE))
 			add_shared(x, pid, v);

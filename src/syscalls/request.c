@@ -559,8 +559,7 @@ enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct s
 	return cls == SYSC_FORWARD ? forward(row, c, args, mem, out) : cls;
 }
 
-enum sysc_class sysc_request_object(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
-				       struct buf *out)
+enum sysc_class sysc_request_object(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out)
 {
 	const struct sysc_case *c = sysc_object_case(sysc_row(nr), args);
 

@@ -73,7 +73,7 @@ struct sysc_memory {
 enum sysc_class sysc_request(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem, struct buf *out);
 /* The same for a call whose first argument points into a shared object at home: SYSC_FORWARD or SYSC_HOME. */
 enum sysc_class sysc_request_object(unsigned nr, const uint64_t args[6], const struct sysc_memory *mem,
-				       struct buf *out);
+				    struct buf *out);
 bool sysc_suits_object(unsigned nr, const uint64_t args[6]); /* is such a call forwarded, and so permitted? */
 
 /* Shepherd: bytes of scratch memory that these segments need; -EPROTO when they are malformed. */

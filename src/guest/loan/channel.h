@@ -47,6 +47,7 @@ struct channel {
 		unsigned reads, untold; /* that we have answered; of those, since home was told */
 		int window; /* the descriptor by which the guest may have read on; -1: none */
 		uint64_t hungry_ns; /* since when the guest waits for an answer; 0: it does not */
+		uint64_t spun_ns; /* spins.cpu_ns by then */
 	} in;
 	struct {
 		uint64_t written, sent_home;
@@ -149,6 +150,7 @@ int channel_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /
 
 /* short_cuts.c */
 int short_cut_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_SHORT_CUT */
+bool short_cut_is_open(const struct channel *c);
 bool short_cut_send(struct channel *c, const struct wire_channel_bytes *m); /* false: it is not open */
 void short_cut_go_on(struct channel *c); /* bytes that it has brought may have their place by now */
 void short_cut_end(struct agent *a, struct channel *c);

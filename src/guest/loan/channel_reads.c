@@ -21,6 +21,7 @@
 #define STRIDE_READS 32 /* of a socket, whose writer pays for each message */
 #define OFTEN 8 /* reads, which are worth a window */
 #define SMALL (16U << 10)
+#define WINDOW_READ 512U /* bytes that count as a call where nobody sees the calls */
 #define HOME_NS (50 * NSEC_PER_USEC) /* that bytes take besides the network, if they go by way of home */
 
 static_assert(RING_BYTES >= CHANNEL_BYTES_MOST, "a ring holds all that may come");
@@ -45,7 +46,7 @@ void channel_close_window(struct agent *a, struct channel *c)
 		return;
 	position = c->in.origin + window_position(a, c->in.window);
 	stats_window(a, SYS_read, c->in.window, position - c->in.position, false);
-	c->served += position > c->in.position;
+	c->served += (position - c->in.position + WINDOW_READ - 1) / WINDOW_READ;
 	c->in.position = position;
 	c->in.window = -1;
 }
@@ -80,9 +81,12 @@ static void on_tell(void *arg)
 static void note_wait(struct agent *a, struct channel *c, uint64_t way_ns)
 {
 	if (c->in.hungry_ns && a->loans->channels->spoke) {
-		uint64_t waited_ns = clock_mono_ns() - c->in.hungry_ns;
+		uint64_t waited_ns = clock_mono_ns() - c->in.hungry_ns, lost_ns = MIN(waited_ns, way_ns);
+		uint64_t spun_ns = a->spins.cpu_ns - MIN(c->in.spun_ns, a->spins.cpu_ns);
 
-		stats_waited(a, MIN(waited_ns, way_ns));
+		/* Home weighs the cost against the guest's CPU time, which has grown by its spinning. */
+		stats_waited(a, lost_ns + (uint64_t)((double)MIN(spun_ns, waited_ns) * (double)lost_ns /
+						     (double)(waited_ns ?: 1)));
 		a->loans->channels->spoke = false;
 	}
 	c->in.hungry_ns = 0;
@@ -167,8 +171,10 @@ static int ask_for(struct agent *a, struct channel *c, uint64_t bytes)
 /* A thread that sleeps beside others keeps none of them from computing. */
 static void note_hunger(const struct guest_thread *g, struct channel *c, bool sleeps)
 {
-	if (!c->in.hungry_ns && (!sleeps || g->a->threads_n == 1))
-		c->in.hungry_ns = clock_mono_ns();
+	if (c->in.hungry_ns || (sleeps && g->a->threads_n > 1))
+		return;
+	c->in.hungry_ns = clock_mono_ns();
+	c->in.spun_ns = g->a->spins.cpu_ns;
 }
 
 static int await_bytes(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c, uint64_t bytes)

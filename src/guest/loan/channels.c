@@ -19,7 +19,8 @@
 
 int channel_tell(struct agent *a, struct channel *c, uint64_t wants, uint64_t room)
 {
-	const struct wire_channel_taken m = {c->loan.id, c->in.position, (uint32_t)wants, (uint32_t)room};
+	const struct wire_channel_taken m = {c->loan.id, c->in.position, (uint32_t)wants, (uint32_t)room,
+					     short_cut_is_open(c)};
 
 	c->in.told = c->in.position;
 	c->in.untold = 0;

@@ -117,12 +117,17 @@ static void mind_events(struct short_cut *x)
 		note_broken(x);
 }
 
+bool short_cut_is_open(const struct channel *c)
+{
+	return c->cut && c->cut->state == CUT_OPEN;
+}
+
 bool short_cut_send(struct channel *c, const struct wire_channel_bytes *m)
 {
 	struct short_cut *x = c->cut;
 	int r;
 
-	if (!x || x->state != CUT_OPEN || wire_channel_bytes_encode(m, link_out(x->link)) < 0)
+	if (!short_cut_is_open(c) || wire_channel_bytes_encode(m, link_out(x->link)) < 0)
 		return false;
 	r = link_flush(x->link, NULL);
 	if (r < 0 && r != -EAGAIN)
@@ -192,6 +197,9 @@ static void open_link(struct short_cut *x)
 	x->state = CUT_OPEN;
 	link_set_accept(x->link, WIRE_FROM_AGENT);
 	link_be_impatient(x->link, true);
+	if (writes_put(x->a) < 0 || channel_tell(x->a, x->c, 0, 0) < 0)
+		agent_end(x->a, 1, "out of memory");
+	(void)agent_send(x->a);
 	receive(x, true);
 }
 

@@ -3,9 +3,9 @@
  * A shared object that has stayed at home, such as a named semaphore, is memory that the guest may not touch. Each
  * instruction that tries is made at home (src/home/memory/shared_objects.c), and so is each wait and wake: dispatch.c.
  * An instruction that image/x86_64/access.c does not know brings the guest home, as does a call with a buffer there.
- * Home's answers bring the words of some semaphores, and one of them serves the loads that follow at once (cache/epoch.h).
- * Promise: such an instruction is made once, and behind all that the guest has written. Must not: let a thread go on,
- * begin a handler or give its image while home's answer is due.
+ * Home's answers bring the words of some semaphores, and one of them serves the loads that follow at once
+ * (cache/epoch.h). Promise: such an instruction is made once, and behind all that the guest has written. Must not: let
+ * a thread go on, begin a handler or give its image while home's answer is due.
  *
  * A sem_wait() or sem_post() takes two trips, or one right after another trip. A wait that sleeps takes two more, and a
  * post that wakes one more. Futex calls and changes of mappings anywhere in shared_objects_span() go to the agent. The
@@ -109,11 +109,11 @@ static int ask_home(struct guest_thread *g)
 	const struct access *x = &g->access;
 	struct agent *a = g->a;
 	struct wire_object_access m = {.tid = g->image->tid,
-					  .op = (uint8_t)x->op,
-					  .bytes = (uint8_t)x->bytes,
-					  .addr = x->addr,
-					  .operand = x->operand,
-					  .expected = x->expected};
+				       .op = (uint8_t)x->op,
+				       .bytes = (uint8_t)x->bytes,
+				       .addr = x->addr,
+				       .operand = x->operand,
+				       .expected = x->expected};
 	int r = wire_object_access_encode(&m, link_out(a->link));
 
 	agent_note_question(g);

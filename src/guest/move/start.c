@@ -116,8 +116,7 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 	if (f.objects.end && f.nkept == 1)
 		kept[f.nkept++] = f.objects;
 	else if (f.objects.end)
-		kept[1] = (struct sysc_range){MIN(kept[1].start, f.objects.start),
-					      MAX(kept[1].end, f.objects.end)};
+		kept[1] = (struct sysc_range){MIN(kept[1].start, f.objects.start), MAX(kept[1].end, f.objects.end)};
 	return sysc_filter(&f, ret, ret_count);
 }
 

@@ -125,6 +125,7 @@ int channel_send_room(struct shepherd *s, struct channel *c) _must_check_; /* if
 /* short_cuts.c; all take a channel without one, too */
 int short_cut_seek(struct shepherd *s, struct channel *c) _must_check_; /* a message about its bytes has come */
 int short_cut_stirred(struct shepherd *s, struct channel *c) _must_check_; /* the other shepherd has a word */
+void short_cut_note_link(struct shepherd *s, struct channel *c); /* the agent says that it is open */
 void short_cut_lock(struct shepherd *s, struct channel *c);
 void short_cut_unlock(struct channel *c);
 void short_cut_wake(const struct channel *c);

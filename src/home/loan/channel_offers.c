@@ -27,8 +27,8 @@
 #define PAID_CALLS 4
 #define SURVEY_SHARE 10 /* the next look at all descriptors waits so many times as long as the last one took */
 #define PIPE_OWN_NS NSEC_PER_SEC /* so long a search counts for a pipe, which others may open by way of /proc */
-#define SET_FLAGS (EPOLLONESHOT | EPOLLEXCLUSIVE | EPOLLWAKEUP) /* an entry with these cannot be made again as it is \
-								 */
+/* An entry with these cannot be made again as it is. */
+#define SET_FLAGS (EPOLLONESHOT | EPOLLEXCLUSIVE | EPOLLWAKEUP)
 
 /* What we know of a descriptor. */
 struct usage {

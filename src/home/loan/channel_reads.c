@@ -65,6 +65,7 @@ int channel_take(struct shepherd *s, struct channel *c, uint64_t position)
 		short_cut_unlock(c);
 		return -EPROTO;
 	}
+	stream_note_read(&c->stream, position - c->in.taken);
 	c->in.debt += MIN(position, reached) - c->in.taken;
 	c->in.flow->head = c->in.taken = position;
 	if (position > reached)
@@ -74,6 +75,8 @@ int channel_take(struct shepherd *s, struct channel *c, uint64_t position)
 	short_cut_wake(c);
 	c->in.sent = MAX(c->in.sent, position);
 	c->in.may_look = true;
+	/* A writer that goes on in a pipe that is not empty, and fills it, wakes nobody: pipe_write() in fs/pipe.c. */
+	c->in.stirred |= c->stream.type == CHANNEL_PIPE;
 	return paid ? 0 : note_other_reader(s, c);
 }
 

@@ -160,6 +160,8 @@ int channel_taken(struct shepherd *s, const uint8_t *body, size_t n)
 	c->in.wants = m.wants ?: c->in.wants;
 	c->out.wants = m.room ?: c->out.wants;
 	c->out.due |= m.room > 0;
+	if (m.linked)
+		short_cut_note_link(s, c);
 	return short_cut_seek(s, c);
 }
 

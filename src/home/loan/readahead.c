@@ -81,8 +81,8 @@ int scans_offer_read(struct deputy *d, int fd, bool own_position)
 	f.own = own = proc_copy_fd(s->pid, fd);
 	f.position = own_position ? POSITION_OWN : POSITION_UNKNOWN;
 	if (own < 0 || !is_local(own) || (fcntl(own, F_GETFL) & (O_ACCMODE | O_DIRECT)) != O_RDONLY ||
-	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) || at_home_has_inode(&s->maps, st.st_ino) ||
-	    !(lent = lent_add(s, f)))
+	    fstat(own, &st) < 0 || st.st_size < WORTH_BYTES || exclusive_shm_has_file(s, &st) ||
+	    at_home_has_inode(&s->maps, st.st_ino) || !(lent = lent_add(s, f)))
 		return 0;
 	(void)take_fd(&own);
 	lent_tag_inode(&tags, &st);

@@ -50,6 +50,7 @@ struct short_cut {
 	struct ledger *ledger;
 	unsigned we; /* of its sides */
 	bool reads; /* the other has paired what our guest reads */
+	bool linked; /* the agents have reached each other */
 	pid_t shepherd, guest; /* of the other side */
 	char node[LINK_NAME_MAX + 1];
 };
@@ -118,10 +119,18 @@ void short_cut_await_end(struct shepherd *s, struct channel *c)
 
 const char *short_cut_node(const struct channel *c, pid_t *ret_pid)
 {
-	bool direct = short_cut_is_met(c) && (c->out.paired || c->cut->reads);
+	bool direct = short_cut_is_met(c) && c->cut->linked && (c->out.paired || c->cut->reads);
 
 	*ret_pid = direct ? c->cut->guest : 0;
 	return direct ? c->cut->node : "";
+}
+
+void short_cut_note_link(struct shepherd *s, struct channel *c)
+{
+	if (!short_cut_is_met(c) || c->cut->linked)
+		return;
+	c->cut->linked = s->loans->channels->changed = s->status_due = true;
+	channel_trace(s, c, "takes a short cut to process %d on %s", c->cut->guest, c->cut->node);
 }
 
 /* ---- meeting --------------------------------------------------------------------------------------------------- */
@@ -238,7 +247,6 @@ static int tell_agent(struct shepherd *s, struct channel *c)
 	m.node = wire_str(x->node);
 	m.link_id = now.link_id;
 	short_cut_wake(c);
-	channel_trace(s, c, "takes a short cut to process %d on %s", x->guest, x->node);
 	return wire_channel_short_cut_encode(&m, link_out(s->link));
 }
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Shared objects that stay at home (image/at_home.h). We map the small ones too, and make there each instruction by which
- * the guest uses them (src/guest/memory/shared_objects.c). The deputy waits and wakes for the guest. So it does not matter
- * who else has them. A guest that touches any other comes home.
- * Promise: each OBJECT_ACCESS is atomic, and is answered also while the process moves. Must not: touch other memory for a
- * host, or let a process that is stopped change an object.
+ * Shared objects that stay at home (image/at_home.h). We map the small ones too, and make there each instruction by
+ * which the guest uses them (src/guest/memory/shared_objects.c). The deputy waits and wakes for the guest. So it does
+ * not matter who else has them. A guest that touches any other comes home. Promise: each OBJECT_ACCESS is atomic, and
+ * is answered also while the process moves. Must not: touch other memory for a host, or let a process that is stopped
+ * change an object.
  */
 #include "shared_objects.h"
 #include "home/core/calls.h"
@@ -143,7 +143,8 @@ int shared_objects_take_all(struct shepherd *s, struct err *e)
 			had->ours = NULL;
 			continue;
 		}
-		*x = (struct object){.start = v->start, .end = v->end, .offset = v->offset, .file = v->file, .prot = v->prot};
+		*x = (struct object){
+		    .start = v->start, .end = v->end, .offset = v->offset, .file = v->file, .prot = v->prot};
 		map_object(s, v, x);
 	}
 	shared_objects_drop(s);
@@ -152,11 +153,12 @@ int shared_objects_take_all(struct shepherd *s, struct err *e)
 	return 0;
 }
 
-#define ACCESS(type, word, m)                                                                            \
-	((m)->op == ACCESS_LOAD    ? __atomic_load_n((type *)(word), __ATOMIC_SEQ_CST)                   \
-	 : (m)->op == ACCESS_ADD   ? __sync_fetch_and_add((type *)(word), (type)(m)->operand)            \
-	 : (m)->op == ACCESS_STORE ? __atomic_exchange_n((type *)(word), (type)(m)->operand, __ATOMIC_SEQ_CST) \
-				   : __sync_val_compare_and_swap((type *)(word), (type)(m)->expected, (type)(m)->operand))
+#define ACCESS(type, word, m)                                                               \
+	((m)->op == ACCESS_LOAD  ? __atomic_load_n((type *)(word), __ATOMIC_SEQ_CST)        \
+	 : (m)->op == ACCESS_ADD ? __sync_fetch_and_add((type *)(word), (type)(m)->operand) \
+	 : (m)->op == ACCESS_STORE                                                          \
+	     ? __atomic_exchange_n((type *)(word), (type)(m)->operand, __ATOMIC_SEQ_CST)    \
+	     : __sync_val_compare_and_swap((type *)(word), (type)(m)->expected, (type)(m)->operand))
 
 /* Returns what the word was. */
 static uint64_t make_access(void *word, const struct wire_object_access *m)
@@ -221,13 +223,12 @@ int shared_objects_tell(struct shepherd *s, int64_t tid)
 int object_access(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_object_access m;
-	const struct object *x = wire_object_access_decode(&m, body, n) < 0
-					? NULL
-					: find_object(s->objects, m.addr);
+	const struct object *x = wire_object_access_decode(&m, body, n) < 0 ? NULL : find_object(s->objects, m.addr);
 	struct wire_object_accessed answer = {0};
 	int r;
 
-	if (!x || !threads_find(s, (pid_t)m.tid) || m.op >= ACCESS_OP__MAX || __builtin_popcount(m.bytes) != 1 || m.bytes > sizeof(m.operand) || m.addr % m.bytes)
+	if (!x || !threads_find(s, (pid_t)m.tid) || m.op >= ACCESS_OP__MAX || __builtin_popcount(m.bytes) != 1 ||
+	    m.bytes > sizeof(m.operand) || m.addr % m.bytes)
 		return -EPROTO;
 	loop_arrived(s->loop, 0);
 	call_count(s, &(struct wire_call){.nr = SYS_futex});

@@ -549,9 +549,10 @@ static int look_for_locks(struct shepherd *s, struct err *e)
 {
 	for (size_t i = 0; i < s->threads_n; i++) {
 		if (alone_holds_lock(&s->maps, s->threads[i]->image->robust_ptr, read_process, main_tracee(s)))
-			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
-					  "process %d (%s) stays home: it holds a robust mutex in a mapped file or in shared memory",
-					  s->pid, s->facts.comm);
+			return err_reason(
+			    e, REASON_SHARED_MEMORY, -EBUSY,
+			    "process %d (%s) stays home: it holds a robust mutex in a mapped file or in shared memory",
+			    s->pid, s->facts.comm);
 	}
 	return 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The instructions by which glibc 2.17 to 2.43 uses a semaphore or a mutex, and by which compilers move and count single
- * integers and floating-point numbers. Their address is made of registers and a constant. Intel SDM 2, chapter 2.
- * Promise: registers and flags end as the processor would leave them. Must not: touch memory.
+ * The instructions by which glibc 2.17 to 2.43 uses a semaphore or a mutex, and by which compilers move and count
+ * single integers and floating-point numbers. Their address is made of registers and a constant. Intel SDM 2,
+ * chapter 2. Promise: registers and flags end as the processor would leave them. Must not: touch memory.
  */
 #include "access.h"
 #include "regs.h"
@@ -152,7 +152,9 @@ static struct access access_of(const struct form *f, unsigned named, unsigned wi
 			       .target = f->does & FETCHES ? (int)named : -1,
 			       .target_bytes = f->does & WIDENS ? wide : bytes,
 			       .extends_sign = f->does & SIGNED,
-			       .flags = f->does & ADDS ? FLAGS_OF_SUM : f->does & SUBTRACTS ? FLAGS_OF_DIFFERENCE : FLAGS_KEPT,
+			       .flags = f->does & ADDS        ? FLAGS_OF_SUM
+					: f->does & SUBTRACTS ? FLAGS_OF_DIFFERENCE
+							      : FLAGS_KEPT,
 			       .vector = f->does & VECTOR ? (int)named : -1};
 }
 

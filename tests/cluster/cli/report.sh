@@ -13,6 +13,7 @@ while time.process_time() < float(sys.argv[1]): pass'
 shares='import mmap, os, sys
 memory = mmap.mmap(-1, 4096)
 child = os.fork()
+memory.madvise(mmap.MADV_DONTFORK)  # or the memory would stay at home, and let them go
 while not os.path.exists(sys.argv[1]): sum(range(100000))
 if child: os.wait()'
 threads='import hashlib, os, sys, threading

@@ -11,6 +11,7 @@ on n2 godwit node block >/dev/null
 start shares n1 -u games godwit run --home "$python" -c 'import mmap, os, signal
 m = mmap.mmap(-1, 4096)
 if not os.fork(): signal.pause()
+m.madvise(mmap.MADV_DONTFORK)  # or the memory would stay at home, and let it go
 while True: m[0] = 1'
 shown() { on n1 godwit top --once --all | grep -E "$1"; }
 wait_for "it shares memory" 60 shown "^ *$pid +games +n1 +n1 .* shares memory "

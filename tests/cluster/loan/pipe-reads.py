@@ -275,6 +275,17 @@ def blocks(y):
             assert trips < 400, f'{trips} trips for 40 MB, by reads of {sizes} KiB'
 
 
+def small_pipe(y):
+    """Its writer fills it again and again within one call."""
+    with Fed(y) as g:
+        fcntl.fcntl(g.pipe, fcntl.F_SETPIPE_SZ, 32768)  # a stream does not enlarge this one
+        g.until_ahead()
+        before = g.reads_at_home()
+        with stream_into(g, 40) as crc:
+            assert g('sum_blocks((8,))') == crc
+        assert g.reads_at_home() - before < 400
+
+
 def outruns(y):
     """A guest that comes to the end of its copy asks for more, and keeps the loan."""
     with Fed(y) as g:
@@ -298,7 +309,7 @@ def restless(y):
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
-    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, blocks, outruns, restless)}
+    ahead, room, in_turns, threads, vectors, told_by_signal, other_readers, late_reader, packets, closed, turned_off, stream, blocks, small_pipe, outruns, restless)}
 
 
 def run(argv):

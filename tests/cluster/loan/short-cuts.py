@@ -6,7 +6,6 @@ doubled or out of order.
   short-cuts.py [CASE...]      GODWIT_FULL=1: ten times as much
 """
 import contextlib
-import fcntl
 import functools
 import os
 import random

@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import freezer
 import promises
 
+LEFT = 'left-at-home'  # in the place of a reason: it moves, but its shared memory does not
 PRELUDE = '''
 import ctypes, mmap, os, resource, signal, struct, sys, threading, time
 c = ctypes.CDLL(None, use_errno=True)
@@ -86,7 +87,7 @@ def enter():
     held[0].start()
     ready.wait()
 ''',
-    ('shared-memory', 'with a child'): '''
+    (LEFT, 'with a child'): '''
 def enter():
     held.append(mmap.mmap(-1, 4 * PAGE))
     held.append(os.fork())
@@ -97,7 +98,7 @@ def leave():
     held.pop().close()
 ''',
     # The first child has none of the memory, and is no reason to stay.
-    ('shared-memory', 'main threads have ended'): '''
+    (LEFT, 'main threads have ended'): '''
 r, w = os.pipe()
 def child():
     pid = os.fork()
@@ -112,7 +113,7 @@ def leave():
     os.kill(held[2], signal.SIGKILL)
     os.waitpid(held.pop(), 0)
 ''',
-    ('shared-memory', 'open elsewhere'): '''
+    (LEFT, 'open elsewhere'): '''
 def enter():
     fd = os.memfd_create('shared')
     os.ftruncate(fd, PAGE)
@@ -127,7 +128,7 @@ def leave():
     os.waitpid(held.pop(), 0)
     c.munmap(held.pop(), PAGE)
 ''',
-    ('shared-memory', 'in an unread message', AT_HOME): '''
+    (LEFT, 'in an unread message', AT_HOME): '''
 import socket
 ours, theirs = socket.socketpair()
 def enter():
@@ -140,7 +141,7 @@ def leave():
     theirs.recv(1) # which closes the descriptor
     ours.send(b'plain data is no reason')
 ''',
-    ('shared-memory', 'file'): '''
+    (LEFT, 'file'): '''
 fd = os.open('f', os.O_RDWR | os.O_CREAT)
 os.ftruncate(fd, 80 * PAGE)
 def enter():
@@ -150,7 +151,7 @@ def leave():
     say(os.pread(fd, 5, 0))
     held.pop().close()
 ''',
-    ('shared-memory', 'file of others'): '''
+    (LEFT, 'file of others'): '''
 fd = os.open('f', os.O_RDWR | os.O_CREAT)
 os.ftruncate(fd, PAGE)
 def enter():
@@ -162,7 +163,7 @@ def leave():
     os.kill(held[0], signal.SIGKILL)
     os.waitpid(held.pop(), 0)
 ''',
-    ('shared-memory', 'second mapping only to read'): '''
+    (LEFT, 'second mapping only to read'): '''
 def enter():
     fd = os.memfd_create('twice')
     os.ftruncate(fd, PAGE)
@@ -185,7 +186,7 @@ def enter():
     call(206, 8, ctypes.byref(held[0])) # io_setup
 def leave(): call(207, held.pop())
 ''',
-    ('shared-memory', 'segment'): '''
+    (LEFT, 'segment'): '''
 c.shmat.restype = ctypes.c_void_p
 c.shmat.argtypes, c.shmdt.argtypes = [ctypes.c_int, ctypes.c_void_p, ctypes.c_int], [ctypes.c_void_p]
 def enter():
@@ -402,6 +403,14 @@ def moves(y, pid):
     assert r == 0, f'it is not moved: {why}'
 
 
+def leaves_memory(y, pid):
+    moves(y, pid)
+    here, there = (pathlib.Path(f'/proc/{x}/maps').read_text() for x in (pid, promises.guest_of(y, pid)))
+    shared = re.findall(r'^(\S+) rw-s .* (?:/dev/zero|/SYSV|/memfd:(?!godwit)|.*/f$)', here, re.M)
+    assert shared and all(f'{at} ---' in there for at in shared), (here, there)
+    assert y.move(pid, 'home')[0] == 0, 'it does not come home'
+
+
 def one(y, reason, text, on_host, where):
     if reason == 'protection-key' and ' ospke' not in pathlib.Path('/proc/cpuinfo').read_text():
         print('not tried, as this machine has no protection keys:')
@@ -428,9 +437,10 @@ def one(y, reason, text, on_host, where):
             assert y.move(pid, 'home')[0] == 0, 'it does not come home'
         elif on_host:
             promises.wait_until('it has come home', lambda: any(e[0] == 'home' for e in y.ended.get(pid, [])), 60, y.pump)
-        why = refused(y, pid, reason)
-        assert reason != 'shared-memory' or ('os.fork()' in text) == ('has it, too' in why), why
-        assert ('80 * PAGE' in text) == ('only 256 KiB' in why), why
+        if reason == LEFT:
+            leaves_memory(y, pid)
+        else:
+            refused(y, pid, reason)
         p.go(pid)
         if 'def leave' in text:
             pid = promises.at_pause(y, p)
@@ -582,7 +592,7 @@ def reasons():
 
 
 def run(argv):
-    tried = {key[0] for key in CASES if key[0] != 'busy'} | OTHERS
+    tried = {key[0] for key in CASES if key[0] not in ('busy', LEFT)} | OTHERS
     assert tried | set(ELSEWHERE) == reasons(), f'without a case, or no reason: {(tried | set(ELSEWHERE)) ^ reasons()}'
     y = promises.start_yard()
     cases = [('zombie', lambda: zombie(y)), ('32-bit', lambda: old(y)), ('device', lambda: device(y)), ('guarded', lambda: guarded(y, False)),

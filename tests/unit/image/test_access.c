@@ -69,12 +69,12 @@ static void decodes(void **state)
 
 static void refuses(void **state)
 {
-	const uint8_t *others[] = {CODE("mov (%%rdi), %%ah"), CODE("mov (%%edi), %%rax"), CODE("movzbw (%%rdi), %%ax"),
-				   CODE("mov %%fs:(%%rdi), %%rax"), CODE("mov 8(%%rip), %%rax"), CODE("mov 8(,%%rdi,8), %%rax"),
-				   CODE(".byte 0xf0, 0x8b, 0x07"), /* a load with a lock */
-				   CODE(".byte 0x48, 0x8b, 0xc7"), /* mov %rdi, %rax */
-				   CODE("orl $1, (%%rdi)"),       CODE("lock cmpxchg16b (%%rdi)"),
-				   CODE("movups (%%rdi), %%xmm0")};
+	const uint8_t *others[] = {
+	    CODE("mov (%%rdi), %%ah"),       CODE("mov (%%edi), %%rax"),      CODE("movzbw (%%rdi), %%ax"),
+	    CODE("mov %%fs:(%%rdi), %%rax"), CODE("mov 8(%%rip), %%rax"),     CODE("mov 8(,%%rdi,8), %%rax"),
+	    CODE(".byte 0xf0, 0x8b, 0x07"), /* a load with a lock */
+	    CODE(".byte 0x48, 0x8b, 0xc7"), /* mov %rdi, %rax */
+	    CODE("orl $1, (%%rdi)"),         CODE("lock cmpxchg16b (%%rdi)"), CODE("movups (%%rdi), %%xmm0")};
 	struct user_regs_struct steps = some;
 	struct access x;
 
@@ -108,8 +108,8 @@ static uint64_t made_by(const struct access *x, uint64_t word)
 				 : "D"(&memory)                                                                \
 				 : "memory", "cc");                                                            \
 		assert_true(access_decode(CODE(text) + 1, &regs, &x));                                         \
-		assert_true(x.bytes == (size) && memory == made_by(&x, (word))); \
-		access_complete(&x, (word), &regs);                           \
+		assert_true(x.bytes == (size) && memory == made_by(&x, (word)));                               \
+		access_complete(&x, (word), &regs);                                                            \
 		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);                       \
 		assert_int_equal(regs.eflags, flags &STATUS);                                                  \
 	} while (0)
@@ -178,7 +178,8 @@ static void moves_vectors(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(decodes), cmocka_unit_test(refuses), cmocka_unit_test(moves_vectors),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(decodes), cmocka_unit_test(refuses),
+					   cmocka_unit_test(moves_vectors),
 					   cmocka_unit_test(completes_as_the_processor)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

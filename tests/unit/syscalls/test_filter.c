@@ -291,8 +291,7 @@ static void semaphores(void **state)
 	unsigned n;
 
 	assert_int_equal(sysc_filter(&fence, &f, &n), 0);
-	assert_true(is_asked(f, n, SYS_futex, at, wake) &&
-		    is_asked(f, n, SYS_futex, fence.objects.end - 4, requeue));
+	assert_true(is_asked(f, n, SYS_futex, at, wake) && is_asked(f, n, SYS_futex, fence.objects.end - 4, requeue));
 	assert_false(is_asked(f, n, SYS_futex, at - 0x1000, wake) || is_asked(f, n, SYS_futex, at + 0x2000, wake));
 	assert_false(is_asked(filter, filter_len, SYS_futex, at, wake));
 	free(f);
