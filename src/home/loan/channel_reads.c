@@ -65,7 +65,6 @@ int channel_take(struct shepherd *s, struct channel *c, uint64_t position)
 		short_cut_unlock(c);
 		return -EPROTO;
 	}
-	stream_note_read(&c->stream, position - c->in.taken);
 	c->in.debt += MIN(position, reached) - c->in.taken;
 	c->in.flow->head = c->in.taken = position;
 	if (position > reached)

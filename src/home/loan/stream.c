@@ -295,16 +295,6 @@ static uint64_t enlarge_pipe(struct stream *x)
 	return wanted;
 }
 
-void stream_note_read(struct stream *x, uint64_t bytes)
-{
-	x->history.read += bytes;
-	if (x->type != CHANNEL_PIPE || x->history.read < STREAM_BYTES)
-		return;
-	x->history.read = 0;
-	if (pipe_pages(x->own) == ORDINARY_PAGES && may_hold_stream(x->own))
-		(void)fcntl(x->own, F_SETPIPE_SZ, STREAM_BYTES);
-}
-
 /* The first page may be nearly read. A piece that was spliced takes a page, however small it is. So of a large pipe
  * that holds bytes of unknown origin nothing can be promised. */
 static struct stream_room room_in_pipe(struct stream *x)

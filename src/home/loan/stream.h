@@ -12,7 +12,6 @@
 /* What outlasts a loan. */
 struct stream_history {
 	uint64_t written; /* bytes, by the guest */
-	uint64_t read; /* since we last thought of enlarging it */
 	uint64_t plain; /* of those, since it last spliced anything */
 	bool spliced;
 	bool enlarged; /* by us, to twice its size at least */
@@ -42,7 +41,6 @@ uint64_t stream_drop(const struct stream *x, uint64_t bytes, uint8_t *room); /* 
 /* Writes without waiting. Bytes, -EAGAIN, -EPIPE if nobody will read them, or another error. */
 ssize_t stream_put(struct stream *x, const void *p, size_t n);
 struct stream_room stream_room(struct stream *x); /* may enlarge a pipe */
-void stream_note_read(struct stream *x, uint64_t bytes); /* by the guest; may enlarge a pipe */
 void stream_forget(void); /* closes what these functions keep open */
 
 #endif

@@ -199,6 +199,8 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 		return automatic_reason(n, t);
 	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
 		return t->last_home_reason;
+	if (returns_keep_home(t) && reason_kind(t->returns.reason) == REASON_KIND_confine)
+		return t->returns.reason;
 	reason = why_policy(n, t, buf, cap);
 	if (reason != REASON_NO_BETTER || !explain_is_too_wide(n, t))
 		return reason;

@@ -276,14 +276,13 @@ def blocks(y):
 
 
 def small_pipe(y):
-    """Its writer fills it again and again within one call."""
+    """Its writer fills it again and again within one call. It keeps its size, on which a writer with vmsplice() relies."""
     with Fed(y) as g:
-        fcntl.fcntl(g.pipe, fcntl.F_SETPIPE_SZ, 32768)  # a stream does not enlarge this one
         g.until_ahead()
         before = g.reads_at_home()
         with stream_into(g, 40) as crc:
             assert g('sum_blocks((8,))') == crc
-        assert g.reads_at_home() - before < 400
+        assert g.reads_at_home() - before < 400 and g(f'__import__("fcntl").fcntl(fd, {fcntl.F_GETPIPE_SZ})') == 65536
 
 
 def outruns(y):
