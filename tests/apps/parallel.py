@@ -6,7 +6,7 @@
   parallel.py [--seed N] [NAME...]      openmpi mpich dask r go pipeline; GODWIT_AT_ONCE=N (3) at once
 
 Each makes the file `begun` once its processes talk, and goes on until there is a file `stop`.
-For MPICH: micromamba create -p /opt/mpich -c conda-forge mpich
+For MPICH: micromamba create -p /opt/mpich mpich
 """
 import contextlib
 import os

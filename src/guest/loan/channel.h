@@ -128,6 +128,7 @@ void channels_forget(struct loans *of_maker); /* in the agent of a child */
 
 /* channel_reads.c */
 int channel_read(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c, const struct exchange *x);
+int channel_refuse(struct agent *a, const struct seccomp_notif *req, struct channel *c, int error) _must_check_;
 int channel_tell_unread(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c); /* FIONREAD */
 /* Whether a wait finds it readable. waits: that will go on if not. -errno or enum verdict. */
 int channel_judge_input(struct guest_thread *g, struct channel *c, bool waits, uint32_t *ret_events) _must_check_;

@@ -269,6 +269,15 @@ int channel_read(struct guest_thread *g, const struct seccomp_notif *req, struct
 	return held_answer(g, req, -EAGAIN, true);
 }
 
+int channel_refuse(struct agent *a, const struct seccomp_notif *req, struct channel *c, int error)
+{
+	if (c->in.window >= 0 && c->type == CHANNEL_PIPE) { /* which then answers such calls, too */
+		channel_close_window(a, c);
+		show_rest(a, req, c);
+	}
+	return answer_value(a, req->id, error);
+}
+
 int channel_tell_unread(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c)
 {
 	uint64_t most = channel_ahead_most(c->type);

@@ -223,9 +223,9 @@ int channel_serve(struct guest_thread *g, const struct seccomp_notif *req, struc
 	else if (call_is(req) == SYSC_IS_UNREAD && channel_reads(c))
 		r = channel_tell_unread(g, req, c);
 	else if (call_is(req) == SYSC_IS_SEEK && req->data.args[2] <= SEEK_END) /* bash asks both before each line */
-		r = answer_value(g->a, req->id, -ESPIPE);
+		r = channel_refuse(g->a, req, c, -ESPIPE);
 	else if (call_is(req) == SYSC_IS_ISATTY && c->type == CHANNEL_PIPE)
-		r = answer_value(g->a, req->id, -ENOTTY);
+		r = channel_refuse(g->a, req, c, -ENOTTY);
 	c->served += r == CALL_ANSWERED;
 	return r;
 }

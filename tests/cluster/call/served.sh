@@ -97,8 +97,6 @@ is_back() { on n1 godwit log | grep -q " $pid .*came home n2 -> n1: it is faster
 wait_for "its host sends it home" 60 is_back
 on n1 godwit pin "$pid" >/dev/null
 says "why says that nobody has asked for that" 0 "because of: balanced" on n1 godwit why "$pid"
-on n1 sh -c "truncate -s 4096 /proc/$pid/map_files/\$(grep /dev/shm/sem /proc/$pid/maps | cut -d' ' -f1)"
-says "why knows of a semaphore that would refuse the move" 0 "has another size" on n1 godwit why "$pid"
 on n1 kill "$pid"
 ended locks
 

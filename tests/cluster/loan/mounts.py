@@ -148,8 +148,9 @@ def overlay_writer(y: Yard) -> None:
         assert g('mapped("both/f", mmap.MAP_SHARED, 1) or m[:3]') == b'aaa'
         ctypes.memmove(written, b'new', 3)
         assert g('m[:3]') == b'new'
-        r, _, _, _, why = y.move(g.p.pid, 'h1')
-        assert r != 0 and 'whether others write it cannot be known' in why, (r, why)
+        g.move('h1')
+        ctypes.memmove(written, b'end', 3)
+        assert g('m[:3]') == b'end'
 
 
 CASES = {c.__name__.replace('_', '-'): c for c in (untouched, replaced_behind, server_dies, interrupted_close, young_open, overlay_writer)}

@@ -339,14 +339,17 @@ while True:
 
 
 def other_user(y: Yard) -> None:
-    """A process that writes a file by a mapping stays at home while a process of another user has that file open."""
+    """A file that a process writes by a mapping stays at home while a process of another user has it open."""
     text = "import mmap\nm = mmap.mmap(os.open('f', os.O_RDWR), PAGE)\nos.close(fd)\npause()"
     argv = ['/usr/bin/python3', '-IS', '-c', promises.PAUSE + PRELUDE + text]
     with contextlib.closing(promises.Program(argv, boundaries=True, user=65534)) as p:
         assert promises.at_pause(y, p), f'it does not begin: {p.finish(y.pump)}'
         with open(f'{p.dir}/f', 'r+b'):
             r, _, _, _, why = y.move(p.pid, 'h1')
-        assert r != 0 and f'process {os.getpid()} ' in why, f'it does not stay: {r} {why}'
+        assert r == 0, why
+        with open(f'/proc/{p.pid}/maps') as here, open(f'/proc/{promises.guest_of(y, p.pid)}/maps') as there:
+            at, = (line.split()[0] for line in here if ' rw-s ' in line and line.endswith('/f\n'))
+            assert f'{at} ---' in there.read(), 'it has moved along'
 
 
 def untracked(y: Yard) -> None:

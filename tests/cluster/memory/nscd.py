@@ -103,12 +103,14 @@ def follows(y: Yard, place: str, first: str) -> None:
 
 
 def other_format(y: Yard) -> None:
-    """Any other file of nscd's keeps its reader at home."""
-    with Daemon('/run/nscd/passwd', version=3), guest(y, 'home') as g:
+    """Any other file of nscd's stays at home, where its reader sees each change."""
+    with Daemon('/run/nscd/passwd', version=3) as d, guest(y, 'home') as g:
         os.chmod('/run/nscd/passwd', 0o644)
         g('globals().update(m=__import__("mmap").mmap(os.open("/run/nscd/passwd", os.O_RDONLY), 0, prot=1))')
-        r, _, _, _, why = y.move(g.p.pid, 'h1')
-        assert r and 'others may write' in why, why
+        g.move('h1')
+        for value in 1, 2:
+            d.cache[SIZE - 1] = value
+            assert g('m[-1]') == value
 
 
 CASES = {

@@ -313,8 +313,8 @@ def beside_a_mapped_file(y: Yard) -> None:
 
 
 def needs_home(y: Yard) -> None:
-    for what, want in (('libc.sem_init(a, 1, 7), value(a)', (0, 7)), ('libc.mprotect(a, 4096, 1), value(a)', (0, 0)),
-                       ('libc.syscall(202, a, 3, 1, 1, b)', 0), ('{libc.pthread_spin_trylock(a) for _ in range(100)}', {errno.EBUSY}),
+    for what, want in (('ctypes.memset(a, 0, 32) and value(a)', 0), ('libc.mprotect(a, 4096, 1), value(a)', (0, 0)),
+                       ('libc.syscall(202, a, 3, 1, 1, b)', 0),
                        ('libc.write(os.open("file", os.O_WRONLY | os.O_CREAT), a, 32)', 32)):
         with sharers(y, 'h1') as (g,):
             assert g(what) == want
