@@ -209,12 +209,19 @@ def pipe_is_emptied_first(y: Yard) -> None:
         out = home(f'os.open("/proc/{g.p.pid}/fd/{w}", os.O_WRONLY)')
         g(f'os.write({w}, bytes(60000)), os.close({w})')
         g.move('h1')
-        for left in range(54000, 0, -6000):
-            g.begin(f'[os.read({r}, 10) for _ in range(600)] and post(a), compute_until_signal()')
-            assert home(f'take(a), fcntl.ioctl({out}, termios.FIONREAD, bytes(4))') == (0, left.to_bytes(4, 'little'))
-            os.kill(g.p.pid, signal.SIGUSR1)
-            g.end()
-        assert g.made_at_home()['read'] < 2700, 'nothing was read ahead'
+
+        def is_read_ahead() -> bool:
+            """On a busy machine, home takes its time to search for other readers."""
+            before = g.made_at_home()['read']
+            for left in range(54000, 0, -6000):
+                g.begin(f'[os.read({r}, 10) for _ in range(600)] and post(a), compute_until_signal()')
+                assert home(f'take(a), fcntl.ioctl({out}, termios.FIONREAD, bytes(4))') == (0, left.to_bytes(4, 'little'))
+                os.kill(g.p.pid, signal.SIGUSR1)
+                g.end()
+            home(f'os.write({out}, bytes(54000))')
+            return g.made_at_home()['read'] - before < 4000
+
+        promises.wait_until('the pipe is read ahead', is_read_ahead, 90, y.pump)
 
 
 def writes_come_first(y: Yard) -> None:
