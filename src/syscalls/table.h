@@ -106,7 +106,7 @@ struct sysc_arg {
 
 /* What to do with a call in a case: a class of syscalls.h, or native after the agent was asked. */
 #define CASE_ASK SYSC_CLASS__MAX
-#define CASE_SEMAPHORE (CASE_ASK + 1) /* forwarded, and holds only if the first argument points to a named one */
+#define CASE_SEMAPHORE (CASE_ASK + 1) /* forwarded, and holds only if the first argument is in a shared object */
 
 struct sysc_cond {
 	uint8_t arg;

@@ -5,6 +5,9 @@
  */
 #include "channel.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #define HEADERS 1280U
 #define ROUNDED 8192U /* at most, besides an eighth of a large write */
 /* Linux peeks at TCP from an offset only since 6.9, so each look at a socket copies all that the host has. */
@@ -33,6 +36,22 @@ uint64_t channel_write_within(enum channel_type type, uint64_t room)
 uint64_t channel_ahead_most(enum channel_type type)
 {
 	return type == CHANNEL_PIPE ? CHANNEL_BYTES_MOST - PIPE_PAGE : SOCKET_AHEAD;
+}
+
+void *table_with_fd(void *v, size_t *n, size_t entry_bytes, int fd)
+{
+	size_t more = 2 * (size_t)fd + 16;
+
+	if ((unsigned)fd >= WATCH_FDS)
+		return NULL;
+	if ((size_t)fd < *n)
+		return v;
+	v = reallocarray(v, more, entry_bytes);
+	if (!v)
+		return NULL;
+	memset((char *)v + *n * entry_bytes, 0, (more - *n) * entry_bytes);
+	*n = more;
+	return v;
 }
 
 const char *channel_type_name(enum channel_type type)

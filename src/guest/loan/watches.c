@@ -38,17 +38,11 @@ static struct watch *find_watch(const struct agent *a, int fd)
 static struct watch *place_for(struct agent *a, int fd)
 {
 	struct channels *all = a->loans->channels;
-	size_t n = 2 * (size_t)fd + 16;
-	struct watch *v;
+	struct watch *v = table_with_fd(all->watches, &all->watches_n, sizeof(*v), fd);
 
-	if ((unsigned)fd >= WATCH_FDS || (size_t)fd < all->watches_n)
-		return (unsigned)fd < WATCH_FDS ? &all->watches[fd] : NULL;
-	v = reallocarray(all->watches, n, sizeof(*v));
 	if (!v)
 		return NULL;
-	memset(v + all->watches_n, 0, (n - all->watches_n) * sizeof(*v));
 	all->watches = v;
-	all->watches_n = n;
 	return &v[fd];
 }
 

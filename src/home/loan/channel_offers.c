@@ -61,19 +61,11 @@ static struct usage *usage_of(struct shepherd *s, int fd)
 {
 	struct channels *of = s->loans->channels;
 	struct offers *all = of->offers = of->offers ?: calloc(1, sizeof(*all));
-	size_t n = 2 * (size_t)fd + 16;
-	struct usage *v;
+	struct usage *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : NULL;
 
-	if (!all || (unsigned)fd >= WATCH_FDS)
-		return NULL;
-	if ((size_t)fd < all->n)
-		return &all->v[fd];
-	v = reallocarray(all->v, n, sizeof(*v));
 	if (!v)
 		return NULL;
-	memset(v + all->n, 0, (n - all->n) * sizeof(*v));
 	all->v = v;
-	all->n = n;
 	return &v[fd];
 }
 

@@ -46,17 +46,11 @@ static struct watch *find_watch(const struct shepherd *s, int fd)
 static struct watch *place_for(struct channels *of, int fd)
 {
 	struct watches *all = of->watches = of->watches ?: calloc(1, sizeof(*all));
-	size_t n = 2 * (size_t)fd + 16;
-	struct watch *v;
+	struct watch *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : NULL;
 
-	if (!all || (size_t)fd < all->n)
-		return all ? &all->v[fd] : NULL;
-	v = reallocarray(all->v, n, sizeof(*v));
 	if (!v)
 		return NULL;
-	memset(v + all->n, 0, (n - all->n) * sizeof(*v));
 	all->v = v;
-	all->n = n;
 	return &v[fd];
 }
 

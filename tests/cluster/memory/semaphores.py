@@ -219,7 +219,7 @@ def pipe_is_emptied_first(y: Yard) -> None:
                 os.kill(g.p.pid, signal.SIGUSR1)
                 g.end()
             home(f'os.write({out}, bytes(54000))')
-            return g.made_at_home()['read'] - before < 4000
+            return g.made_at_home()['read'] - before < 2700
 
         promises.wait_until('the pipe is read ahead', is_read_ahead, 90, y.pump)
 
