@@ -186,6 +186,9 @@ class Sandbox:
     def json(self, node, *verb):
         return json.loads(self.call('godwit', '--at', node, *verb, '--json'))
 
+    def json_lines(self, node: str, *verb: str) -> list[dict]:
+        return [json.loads(line) for line in self.call('godwit', '--at', node, *verb, '--json').splitlines()]
+
     def rest(self, node='n1'):
         """Waits until no node tells of any load: what ran before is not taken for the work of others."""
         wait_until(f'{self.name}: nodes without load', lambda: all(n['load'] < 0.05 for n in self.json(node, 'nodes')['nodes']), 120, 0.1)

@@ -19,6 +19,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 PROGRAMS = ('godwit', 'godwitd', 'godwit-launcher', 'godwit-shepherd', 'godwit-agent')
@@ -369,6 +370,35 @@ def table(confined, spread, moves):
     return good
 
 
+def switch_off(cluster: Sandbox, directory: str, unmoved: Job, files: list[str]) -> bool:
+    """That job once more, whose host dies under it. Is its output equal?"""
+    def until(what: str, condition: Callable[[], object]) -> None:
+        deadline = time.monotonic() + STEP_SECONDS
+        while not condition():
+            if job.status is not None or time.monotonic() > deadline:
+                raise Trouble(f'{job.name} has ended, or takes too long, before {what}:\n' + cluster.last_words())
+            time.sleep(0.02)
+
+    def is_safe() -> bool:
+        return subprocess.run(cluster.on_home(cluster.godwit, 'checkpoint', str(job.read_pid())), capture_output=True, check=False).returncode == 0
+    ended: queue.Queue[Job] = queue.Queue()
+    job, since = Job(unmoved.name, unmoved.script, directory, files), time.time()
+    job.start(cluster, '--node n2 --pin', ended)
+    until('it is on n2', lambda: any(p['node'] == 'n2' for p in cluster.processes()))
+    step(f'{job.name} computes on n2, and gets a checkpoint', lambda: until('it is safe', is_safe))
+    step('n2 is switched off', lambda: call([cluster.godwit, 'sandbox', 'kill', '--name', cluster.name, 'n2', 'all']))
+    try:
+        step(f'{job.name} goes back to its checkpoint, and finishes', lambda: ended.get(timeout=STEP_SECONDS))
+    except queue.Empty as e:
+        raise Trouble(f'{job.name} has not ended:\n' + cluster.last_words()) from e
+    if job.status:
+        raise Trouble(job.complaint())
+    back = [e['repeated_us'] / 1e6 for e in cluster.events(since) if 'repeated_us' in e]
+    same = equal(unmoved, job)
+    say(f'  its output is {"equal" if same else "DIFFERENT"}; ' + (f'it has repeated {back[0]:.1f} s of work' if back else 'it had ended before n2 did'))
+    return same
+
+
 def show(cluster, directory, scale):
     values = sizes(scale)
     files = [os.path.join(directory, f) for f in ('text', 'questions.sql')]
@@ -404,6 +434,9 @@ def show(cluster, directory, scale):
     if max(others_before, others_after) > 0.2:
         say(f'  (Meanwhile other programs used {others_before:.1f} and then {others_after:.1f} of the {os.cpu_count()} processors of this machine,'
             '\n   so these times say little about Godwit.)')
+    if isinstance(cluster, Sandbox):
+        say('\nA host dies:')
+        good -= not switch_off(cluster, os.path.join(directory, 'switched-off'), next(job for job in confined if job.name == 'python3'), files)
     return good, n
 
 

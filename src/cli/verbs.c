@@ -130,8 +130,8 @@ const struct cli_verb cli_verbs[] = {
 			"Start as many as you like. A job waits while no node has the memory for it, and goes to one that has; godwit ps and godwit why show for what "
 			"it waits, and Ctrl-C ends the wait. Its size is that of its largest process in earlier runs, unless --memory says it. Users take turns. "
 			"A job that no node is large enough for is refused with 125. An interactive shell never waits for memory, nor does a job with --node, --home or --pin, unless you ask.\n\n"
-			"When a host fails, the programs that it had are lost: a line on the terminal says within 15 s that the host is silent, and "
-			"another that they are lost when their patience has ended. With --retry the command is then begun "
+			"When a host fails, a line on the terminal says within 15 s that it is silent. A program that is safe, as godwit ps shows, goes back to "
+			"its checkpoint; see godwit checkpoint. Another is lost when its patience has ended. With --retry the command is then begun "
 			"again from its start, in the same directory, at most N times; one that fails by itself is "
 			"not, nor one for which godwit has got SIGINT, SIGQUIT, SIGTERM or SIGHUP. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
 			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
@@ -156,6 +156,9 @@ const struct cli_verb cli_verbs[] = {
 			{0, "now", NULL, "never wait, even if memory is short"},
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
+			{0, "checkpoints", "PERCENT", "checkpoints may take so much of its time; 0: none (default: the node's setting, 2%)"},
+			{0, "repeat-output", NULL, "stay safe although standard output or error goes into a pipe or a file that others read; lines may repeat"},
+			{0, "spill", NULL, "it may fit on no node: compute on the largest other one, with cold pages elsewhere; a slow rescue"},
 			{0, "report", NULL, "at the end, say where it has computed, what stayed here and why, and what to try next"},
 			{0, "wide", NULL, "tell common tools to start as many processes as the cluster has processors"},
 			{0, "mpi", NULL, "let the ranks move that the command starts, as a script around mpirun does"},
@@ -173,7 +176,7 @@ const struct cli_verb cli_verbs[] = {
 			"of its time in the kernel. A process that rests for a minute comes home again.\n\n"
 			"After off, those that are away come home, as far as they fit. default follows the administrator's setting, auto in [programs]. "
 			"Your choice lasts until you change it. Without a word, it says how things stand.\n\n"
-			"A process that is away is lost if its host dies. Use godwit pin for one that must stay, and godwit run for jobs that are short, or may have to wait for memory.",
+			"A process that is away is lost if its host dies, unless it has a checkpoint. Use godwit pin for one that must stay, and godwit run for jobs that are short, or may have to wait for memory.",
 		.options = OPTIONS(OPT_JSON),
 		.examples = EXAMPLES({"godwit auto on", "once on each machine that you work on"}, {"godwit auto", "is it on?"}),
 		.run = verb_auto, .max_args = 1,
@@ -241,20 +244,30 @@ const struct cli_verb cli_verbs[] = {
 		.text = "godwit make has make start this.",
 		.run = verb_recipe, .min_args = 3, .max_args = -1, .command = true, .foreign = true, .hidden = true,
 	}, {
-		.name = "migrate", .args = "PID NODE|home|best", .summary = "move a running process now",
+		.name = "migrate", .args = "PID NODE|home|best|disk", .summary = "move a running process now",
 		.text = "Waits until the process runs at its new place and prints how long it stood still, how long it all took and how "
 			"many bytes travelled. Any process of yours may be moved, also one that was not started by godwit run. Whatever fails, the "
 			"process goes on where it was, and the message says why.\n\n"
+			"disk freezes it in a file at home. It has no memory then, and waits until it is moved again or gets a signal that it handles.\n\n"
 			"On its host, root sends a guest home by the number that godwit ps there shows; it is not sent there again automatically for an hour.",
 		.options = OPTIONS({'n', "dry-run", NULL, "move nothing; say whether it could move, every objection, and the expected cost"}, OPT_JSON),
 		.examples = EXAMPLES({"godwit migrate 4711 n2", "to n2"}, {"godwit migrate 4711 home", "back to where it was started"},
 			{"godwit migrate --dry-run 4711 best", "what would happen"}),
 		.run = verb_migrate, .min_args = 2, .max_args = 2,
 	}, {
+		.name = "checkpoint", .args = "PID", .summary = "protect a process against the death of its host now",
+		.text = "A process that is away gets checkpoints by itself, in at most 2% of its time. This takes one now, whatever it costs; the process "
+			"stands still meanwhile. It is then safe: if its host or the network is lost, it goes back to the checkpoint, and ends as if nothing "
+			"had happened. That holds until it does what home cannot take back, such as writing to a pipe. godwit why names the cause.",
+		.options = OPTIONS(OPT_JSON),
+		.examples = EXAMPLES({"godwit checkpoint 4711", "before somebody works on its host"}),
+		.run = verb_checkpoint, .min_args = 1, .max_args = 1,
+	}, {
 		.name = "ps", .args = "", .summary = "list the processes that matter to Godwit on this node",
-		.text = "NODE is where a process computes, HOME where it was started. STATE is home, moving, away (it computes elsewhere) or "
+		.text = "NODE is where a process computes, HOME where it was started. STATE is home, moving, away (it computes elsewhere), frozen (on disk) or "
 			"guest (it came from elsewhere). CPU is in processors, MOVES counts its moves, CALLS/s the system calls that go "
-			"home, REASON the word for what keeps it home or brought it home last; godwit why PID has the sentence.",
+			"home, REASON the word for what keeps it home or brought it home last; godwit why PID has the sentence. "
+			"A process that is away is SAFE if it would survive the death of its host; where the output is no terminal, REASON says safe instead.",
 		.options = OPTIONS({'a', "all", NULL, "also processes that are moved only by hand; with --cluster: of all users"},
 			{'c', "cluster", NULL, "your processes on all nodes, wherever they were started"},
 			{0, "ended", NULL, "those that have ended or were lost instead: when, how, and what they used"}, OPT_JSON),

@@ -28,6 +28,7 @@
 #include "guest/memory/mappings.h"
 #include "guest/memory/shared_objects.h"
 #include "guest/move/postcopy.h"
+#include "guest/move/spill.h"
 #include "guest/move/precopy.h"
 #include "guest/signal/actions.h"
 #include "guest/signal/mask.h"
@@ -223,8 +224,10 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 		return false;
 	if (is == SYSC_IS_MADVISE || allocation_is_droppable(nr, args))
 		mappings_note_advice(a);
-	if (guards) /* what comes later would take the guard's place */
+	if (guards) { /* what comes later would take the guard's place */
 		postcopy_finish(a);
+		postcopy_fetch(a, args[0], bytes);
+	}
 	if (is == SYSC_IS_REMAP) {
 		postcopy_before_remap(a, args[0], args[1], args[2]);
 		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
@@ -242,6 +245,9 @@ static int serve_native(struct guest_thread *g, const struct seccomp_notif *req)
 	/* A home of version 0.1.0 could never remove the guard. So answers a kernel that has none. */
 	if (call_is(req) == SYSC_IS_MADVISE && guards_are_made_by(args[2]) && a->version < LINK_LASTING)
 		return answer_value(a, req->id, -EINVAL);
+	/* All of it would have to come first. The C library then copies. */
+	if (call_is(req) == SYSC_IS_REMAP && a->threads_n > 1 && !spill_has_room_for(a, args[0], args[1]))
+		return answer_value(a, req->id, -ENOMEM);
 	if (allocation_needs_home(nr, args))
 		return agent_leave_to_home(g, req, REASON_HOST_MEMORY);
 	return prepare_native(a, nr, args) ? answer_by_kernel(a, req->id) : CALL_PASSES;

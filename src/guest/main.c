@@ -20,6 +20,7 @@
 #include "guest/task/nice.h"
 #include "orders.h"
 #include "guest/move/postcopy.h"
+#include "guest/move/spill.h"
 #include "guest/memory/shared_objects.h"
 #include "guest/core/stats.h"
 #include "step.h"
@@ -95,7 +96,7 @@ static bool make_parts(struct agent *a)
 	       (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
 	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
 	       (a->orders = orders_new()) && (a->objects = shared_objects_new()) && (a->served = stats_new()) &&
-	       (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
+	       (a->spill = spill_new()) && (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
 }
 
 static jmp_buf outermost;

@@ -11,7 +11,7 @@ guest_sources = files(
   'memory/absent_pages.c', 'memory/allocations.c', 'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/huge_pages.c',
     'memory/map.c', 'memory/mappings.c', 'memory/shared_objects.c', 'memory/unmapped.c',
   'move/arrive.c', 'move/binding.c', 'move/fence.c', 'move/leave.c', 'move/look_ahead.c', 'move/postcopy.c', 'move/precopy.c',
-    'move/prepare.c', 'move/start.c',
+    'move/prepare.c', 'move/spill.c', 'move/start.c',
   'signal/actions.c', 'signal/cpu_faults.c', 'signal/jobctl.c', 'signal/mask.c', 'signal/signals.c',
   'stub/detours.c', 'stub/footprint.c', 'stub/pace.c', 'stub/windows.c',
   'task/abilities.c', 'task/barriers.c', 'task/cpu_hiding.c', 'task/family.c', 'task/fork.c', 'task/fork_lock.c', 'task/nice.c',

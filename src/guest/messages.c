@@ -21,6 +21,7 @@
 #include "guest/move/leave.h"
 #include "guest/move/look_ahead.h"
 #include "guest/move/postcopy.h"
+#include "guest/move/spill.h"
 #include "guest/move/precopy.h"
 #include "guest/signal/actions.h"
 #include "guest/signal/jobctl.h"
@@ -93,8 +94,16 @@ static int freeze_guest(struct agent *a, const struct wire_header *h, const uint
 	return 0;
 }
 
+static int answer_ping(struct agent *a, const uint8_t *body, size_t n)
+{
+	int r = spill_tell(a);
+
+	return r < 0 ? r : heartbeat_answer(a, body, n);
+}
+
 static int resume_guest(struct agent *a, const uint8_t *body, size_t n)
 {
+	spill_resumes(a);
 	return agent_resume(a);
 }
 
@@ -120,7 +129,7 @@ static const struct message urgent[] = {
     {WIRE_TWIN, AGENT_RECEIVING, AGENT_FROZEN, .body = dedup_told},
     {WIRE_TWIN_SOON, AGENT_READY, AGENT_FROZEN, .body = dedup_soon},
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = stats_trace},
-    {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = heartbeat_answer},
+    {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = answer_ping},
     {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
     {WIRE_LINK_VERSION, AGENT_RECEIVING, AGENT_FROZEN, .body = note_version},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
@@ -168,6 +177,7 @@ static const struct message ordinary[] = {
     {WIRE_IMAGE_VMAS, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
     {WIRE_IMAGE_PAGES, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
     {WIRE_IMAGE_LATER, AGENT_RECEIVING, AGENT_RECEIVING, .body = postcopy_announce},
+    {WIRE_IMAGE_SPILLED, AGENT_RECEIVING, AGENT_RECEIVING, .body = spill_announce},
     {WIRE_IMAGE_END, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
     {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
     {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = look_ahead_begin},
@@ -177,6 +187,9 @@ static const struct message ordinary[] = {
     {WIRE_FREEZE_ON, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_KEPT, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
     {WIRE_FREEZE_HELD, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
+    {WIRE_FREEZE_SPILL, AGENT_RUNNING, AGENT_RUNNING, .whole = freeze_guest},
+    {WIRE_FREEZE_SPILL_ALL, AGENT_RUNNING, AGENT_RUNNING, .whole = freeze_guest},
+    {WIRE_SPILL_KEPT, AGENT_FROZEN, AGENT_FROZEN, .body = spill_kept},
     {WIRE_POSTCOPY_REQUEST, AGENT_FROZEN, AGENT_FROZEN, .body = postcopy_give},
     {WIRE_RESUME, AGENT_RUNNING, AGENT_FROZEN, .body = resume_guest},
 };

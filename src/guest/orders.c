@@ -12,6 +12,7 @@
 #include "guest/core/link.h"
 #include "guest/task/nice.h"
 #include "guest/move/postcopy.h"
+#include "guest/move/spill.h"
 #include "guest/move/prepare.h"
 #include "guest/core/stats.h"
 #include "guest/task/stops.h"
@@ -125,7 +126,7 @@ static int say_hello(struct agent *a)
 				      .state = a->state >= AGENT_RUNNING || a->family->born ? HELPER_AWAY
 											    : HELPER_PREPARING,
 				      .pid = a->home_pid,
-				      .start_time = WIRE_HELPER_NO_DIRECT,
+				      .start_time = WIRE_HELPER_BUDGET,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->orders->host),
 				      .mig = a->mig,
@@ -187,7 +188,9 @@ void agent_say_status(struct agent *a)
 				       .state = HELPER_AWAY,
 				       .calls = a->seq - a->spins.calls + stats_as_calls(a, call_us),
 				       .call_us = call_us,
-				       .last_home_reason = a->orders->unwanted ? REASON_EVICTED : 0,
+				       .last_home_reason = a->orders->unwanted   ? REASON_EVICTED
+							   : a->postcopy->spills ? REASON_SPILLS
+										 : 0,
 				       .treat = treat_here(a),
 				       .stopped = a->b.head.stopped};
 
@@ -196,7 +199,7 @@ void agent_say_status(struct agent *a)
 	use = agent_use(a);
 	m.cpu_us = use.cpu_us;
 	m.rss = use.rss;
-	if (a->postcopy->missing.n && m.rss < a->b.head.bytes) /* it will have that soon */
+	if (a->postcopy->missing.n && !a->postcopy->spills && m.rss < a->b.head.bytes) /* it will have that soon */
 		m.rss = a->b.head.bytes;
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_status_encode(&m, &b) < 0 || send_helper(a, &b) < 0)
@@ -276,6 +279,8 @@ static int note_eviction(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r == 0)
 		a->evicted = m.reason;
+	if (r == 0 && m.reason == REASON_HOST_MEMORY)
+		spill_host_is_short(a);
 	return r;
 }
 
@@ -347,6 +352,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		passed = -1;
 	} else if (r == 0 && h.type == WIRE_HELPER_EVICT) {
 		r = note_eviction(a, msg + WIRE_HEADER_SIZE, h.length);
+	} else if (r == 0 && h.type == WIRE_HELPER_BUDGET) {
+		r = spill_budget_told(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_NICE && a->state == AGENT_RUNNING) {
 		nice_look(a);
 	} else if (r == 0 && h.type == WIRE_HELPER_HOLD) {

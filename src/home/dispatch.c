@@ -7,6 +7,7 @@
 #include "dispatch.h"
 #include "home/core/buffers.h"
 #include "home/core/calls.h"
+#include "home/core/effects.h"
 #include "home/core/link.h"
 #include "home/core/mailbox.h"
 #include "home/core/partial_io.h"
@@ -90,6 +91,7 @@ static int dispatch_call(struct deputy *d)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (signals_meet_call(d))
 		return call_take_home(d, REASON_SIGNAL);
+	effects_before_call(d);
 	loans_before_call(d);
 	stale = ignored_needs_drop(d);
 	r = get_ready(d, stale || d->call.precedes);

@@ -7,6 +7,12 @@
  */
 #include "home/memory/exclusive_shm.h"
 #include "home/cache/cache.h"
+#include "home/checkpoint/checkpoint.h"
+#include "home/checkpoint/rollback.h"
+#include "home/core/undo.h"
+#include "home/move/spill.h"
+#include "home/spill/keeper.h"
+#include "wire/direct.h"
 #include "home/loan/loans.h"
 #include "home/time/coarse_clock.h"
 #include "home/memory/leases.h"
@@ -141,6 +147,8 @@ int shepherd_begin(struct shepherd *s)
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGIO);
 	(void)sigaddset(&set, MAILBOX_SIGNAL);
+	checkpoints_begin(s);
+	spill_forget(s);
 	loop_after_each(s->loop, shepherd_step, s);
 	return r < 0 ? r : loop_add_signals(s->loop, &set, on_signal, s);
 }
@@ -156,7 +164,9 @@ static bool make_parts(struct shepherd *s)
 	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
 	       (s->objects = shared_objects_new()) && (s->served = stats_new()) && (s->signals = signals_new()) &&
 	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
-	       (s->owners = idmap_new()) && (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->owners = idmap_new()) && (s->undo = undo_new()) &&
+	       (s->checkpoints = checkpoints_new(s->undo, shepherd_say)) && (s->spill = calloc(1, sizeof(*s->spill))) &&
+	       (s->wish = calloc(1, sizeof(*s->wish)));
 }
 
 static jmp_buf outermost;
@@ -166,9 +176,23 @@ void shepherd_unwind(void)
 	longjmp(outermost, 1);
 }
 
+/* A move that was under way has failed by that. */
+static void report_rollback(struct shepherd *s)
+{
+	struct err e = {0};
+
+	(void)err_reason(&e, REASON_WENT_BACK, -ECONNRESET,
+			 "its host was lost, and process %d has gone back to its checkpoint", s->pid);
+	shepherd_say_moved(s, &e, 0);
+	shepherd_say_status(s);
+	room_evicted(s, REASON_WENT_BACK);
+}
+
 static int run_shepherd(struct shepherd *s)
 {
 	(void)setjmp(outermost);
+	if (s->state == SHEPHERD_ENDS && rollback_try(s))
+		report_rollback(s);
 	if (s->state == SHEPHERD_ENDS)
 		end_run(s);
 	return loop_run(s->loop) < 0;
@@ -178,10 +202,12 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, NULL, 'r'}, {"pid", required_argument, NULL, 'p'}, {0}};
-	static struct shepherd s = {.run_dir = RUN_DIR};
+	static struct shepherd s = {.run_dir = RUN_DIR, .directory = DIRECT_TEMPORARY_DIR};
 	struct proc_stat st;
 	int opt, r;
 
+	if (argc == 2 && !strcmp(argv[1], KEEPER_ARGUMENT))
+		return keeper_main();
 	zygote_begin(&argc, &argv, link_warm);
 	log_open("godwit-shepherd", LOG_INFO_);
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {

@@ -10,6 +10,7 @@
 #include "home/core/heartbeat.h"
 #include "home/core/link.h"
 #include "home/core/stats.h"
+#include "home/core/undo.h"
 #include "home/loan/loans.h"
 #include "home/loan/signals.h"
 #include "home/memory/dedup.h"
@@ -20,6 +21,7 @@
 #include "home/move/next_host.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
+#include "home/move/spill.h"
 #include "home/move/room.h"
 #include "home/signal/cpu_faults.h"
 #include "home/signal/signals.h"
@@ -42,6 +44,8 @@ static int needs_home(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_bring_home m;
 	int r = wire_bring_home_decode(&m, body, n);
 
+	if (r == 0 && !m.nr && m.reason == REASON_HOST_MEMORY && spill_is_wanted(s))
+		return 0;
 	if (r == 0 && !m.nr && (m.reason == REASON_EVICTED || m.reason == REASON_HOST_MEMORY))
 		room_evicted(s, m.reason);
 	else if (r == 0)
@@ -63,7 +67,7 @@ static int guest_died(struct shepherd *s, const uint8_t *body, size_t n)
 			       strerror(-wire_errno(m.status)));
 		deputy_lost_for(s, REASON_HOST_KILLED, text);
 	}
-	deputy_lost_for(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
+	host_lost(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
 }
 
 static int memory_is_there(struct shepherd *s, const uint8_t *body, size_t n)
@@ -104,38 +108,40 @@ static const struct message {
 	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
 	int (*whole)(struct shepherd *s, const struct wire_header *h,
 		     const uint8_t *body); /* neither: who waits for the image */
+	enum effect effect; /* on a checkpoint. With EFFECT_NONE, the handler judges what it does: core/effects.h */
 } messages[] = {
-    {WIRE_CALL, RUNS, call_begin},
-    {WIRE_CALL, MOVES, call_refuse},
+    {WIRE_CALL, RUNS, call_begin, .effect = EFFECT_NONE},
+    {WIRE_CALL, MOVES, call_refuse, .effect = EFFECT_NONE},
     {WIRE_CALL, ENDS, preexec_call_at_end},
-    {WIRE_PAGE_REQUEST, RUNS | MOVES | ENDS, file_pages_give},
-    {WIRE_TWIN_ASK, RUNS | MOVES, dedup_asked},
-    {WIRE_SERVED, RUNS | MOVES, stats_told},
-    {WIRE_SERVED_CALL, RUNS | MOVES, stats_call_told},
-    {WIRE_POSTCOPY_REQUEST, RUNS | MOVES, postcopy_give},
-    {WIRE_POSTCOPY_DONE, RUNS | MOVES, memory_is_there},
-    {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas},
-    {WIRE_PRECOPY_PAGES, RUNS | MOVES, precopy_pages},
-    {WIRE_PRECOPY_PART, RUNS | MOVES, precopy_part},
-    {WIRE_LOAN_RETURN, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_LOAN_SYNC, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_CHANNEL_TAKEN, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_CHANNEL_BYTES, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_CHANNEL_UNREAD, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_FILE_WRITE, RUNS | MOVES | ENDS, .whole = loan_news},
-    {WIRE_WATCH_ASK, RUNS | MOVES, .whole = loans_message},
-    {WIRE_FILE_ASK, RUNS | MOVES, .whole = loans_message},
-    {WIRE_FILE_GUESS, RUNS | MOVES, .whole = loans_message},
-    {WIRE_FILE_SERVED, RUNS | MOVES, .whole = loans_message},
-    {WIRE_LONG_CALL, RUNS | MOVES, .whole = loans_message},
-    {WIRE_LONG_ASK, RUNS | MOVES, .whole = loans_message},
-    {WIRE_LONG_PART, RUNS | MOVES, .whole = loans_message},
-    {WIRE_NAMES_WANT, RUNS | MOVES, cache_wanted},
+    {WIRE_PAGE_REQUEST, RUNS | MOVES | ENDS, file_pages_give, .effect = EFFECT_NONE},
+    {WIRE_TWIN_ASK, RUNS | MOVES, dedup_asked, .effect = EFFECT_NONE},
+    {WIRE_SERVED, RUNS | MOVES, stats_told, .effect = EFFECT_NONE},
+    {WIRE_SERVED_CALL, RUNS | MOVES, stats_call_told, .effect = EFFECT_NONE},
+    {WIRE_POSTCOPY_REQUEST, RUNS | MOVES, postcopy_give, .effect = EFFECT_NONE},
+    {WIRE_POSTCOPY_DONE, RUNS | MOVES, memory_is_there, .effect = EFFECT_NONE},
+    {WIRE_SPILL_STATE, RUNS | MOVES, spill_told},
+    {WIRE_PRECOPY_VMAS, RUNS | MOVES, precopy_vmas, .effect = EFFECT_NONE},
+    {WIRE_PRECOPY_PAGES, RUNS | MOVES, precopy_pages, .effect = EFFECT_NONE},
+    {WIRE_PRECOPY_PART, RUNS | MOVES, precopy_part, .effect = EFFECT_NONE},
+    {WIRE_LOAN_RETURN, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_NONE},
+    {WIRE_LOAN_SYNC, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_NONE},
+    {WIRE_CHANNEL_TAKEN, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_CHANNEL},
+    {WIRE_CHANNEL_BYTES, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_CHANNEL},
+    {WIRE_CHANNEL_UNREAD, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_CHANNEL},
+    {WIRE_FILE_WRITE, RUNS | MOVES | ENDS, .whole = loan_news, .effect = EFFECT_NONE},
+    {WIRE_WATCH_ASK, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_FILE_ASK, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_FILE_GUESS, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_FILE_SERVED, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_LONG_CALL, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_LONG_ASK, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_LONG_PART, RUNS | MOVES, .whole = loans_message, .effect = EFFECT_NONE},
+    {WIRE_NAMES_WANT, RUNS | MOVES, cache_wanted, .effect = EFFECT_NONE},
     {WIRE_DIRECT_CONTENT, RUNS | MOVES, .whole = loans_message},
-    {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told},
-    {WIRE_FILE_MAPPED, RUNS | MOVES, exclusive_shm_written},
-    {WIRE_LINK_PONG, RUNS | MOVES, heartbeat_answered},
-    {WIRE_BRING_HOME, RUNS | MOVES, needs_home},
+    {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told, .effect = EFFECT_NONE},
+    {WIRE_FILE_MAPPED, RUNS | MOVES, exclusive_shm_written, .effect = EFFECT_NONE},
+    {WIRE_LINK_PONG, RUNS | MOVES, heartbeat_answered, .effect = EFFECT_NONE},
+    {WIRE_BRING_HOME, RUNS | MOVES, needs_home, .effect = EFFECT_NONE},
     {WIRE_THREAD_BORN, RUNS | MOVES, thread_born},
     {WIRE_THREAD_END, RUNS | MOVES, thread_end},
     {WIRE_FORK_END, RUNS | MOVES | ENDS, fork_end},
@@ -145,20 +151,22 @@ static const struct message {
     {WIRE_YOUNG_PEAK, RUNS | MOVES | ENDS, child_peak},
     {WIRE_YOUNG_GROWS, RUNS | MOVES | ENDS, child_grows},
     {WIRE_YOUNG_GONE, RUNS | MOVES | ENDS, preexec_gone},
-    {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told},
-    {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told},
-    {WIRE_OBJECT_ACCESS, RUNS | MOVES, object_access},
+    {WIRE_UNMAPPED, RUNS | MOVES, unmapped_told, .effect = EFFECT_NONE},
+    {WIRE_VIEW_TELL, RUNS | MOVES, procfs_told, .effect = EFFECT_NONE},
+    {WIRE_OBJECT_ACCESS, RUNS | MOVES, object_access, .effect = EFFECT_OBJECT},
     {WIRE_SIGNAL_FAILED, RUNS | MOVES, signals_failed},
-    {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives},
-    {WIRE_GUEST_DIED, RUNS | MOVES, guest_died},
-    {WIRE_IMAGE_BEGIN, MOVES, NULL},
-    {WIRE_IMAGE_THREAD, MOVES, NULL},
-    {WIRE_IMAGE_VMAS, MOVES, NULL},
-    {WIRE_IMAGE_PAGES, MOVES, NULL},
-    {WIRE_IMAGE_KEPT, MOVES, NULL},
-    {WIRE_IMAGE_HELD, MOVES, NULL},
-    {WIRE_IMAGE_LATER, MOVES, NULL},
-    {WIRE_IMAGE_END, MOVES, NULL},
+    {WIRE_GUEST_FAULT, RUNS | MOVES, cpu_fault_arrives, .effect = EFFECT_NONE},
+    {WIRE_GUEST_DIED, RUNS | MOVES, guest_died, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_BEGIN, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_THREAD, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_VMAS, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_PAGES, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_KEPT, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_HELD, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_LATER, MOVES, NULL, .effect = EFFECT_NONE},
+    {WIRE_IMAGE_SPILLED, MOVES, NULL},
+    {WIRE_SPILL_PAGES, MOVES, NULL},
+    {WIRE_IMAGE_END, MOVES, NULL, .effect = EFFECT_NONE},
 };
 
 static int handle_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body)
@@ -171,6 +179,7 @@ static int handle_frame(struct shepherd *s, const struct wire_header *h, const u
 
 		if (m->type != h->type || !(m->states >> s->state & 1))
 			continue;
+		undo_note_effect(s, m->effect, wire_type_name(m->type));
 		if (!m->handler && !m->whole)
 			return 0;
 		r = m->handler ? m->handler(s, body, h->length) : m->whole(s, h, body);

@@ -5,6 +5,9 @@
  * depend on godwitd for anything that the process needs while it is away.
  */
 #include "orders.h"
+#include "home/checkpoint/checkpoint.h"
+#include "home/checkpoint/disk.h"
+#include "home/move/spill.h"
 #include "home/core/deputy.h"
 #include "home/loan/late_errors.h"
 #include "home/loan/loans.h"
@@ -276,6 +279,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	if (wire_helper_ended_encode(&m, &b) == 0)
 		(void)!shepherd_say(s, &b);
 	log_line(level_of_end(s, how), "%s", text);
+	checkpoint_drop(s);
 	if (how == HELPER_END_HOME) {
 		if (s->orders->helper >= 0)
 			(void)close(s->orders->helper); /* nobody has to wait for what is left to do */
@@ -311,6 +315,8 @@ static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct
 {
 	int r = 0;
 
+	if (!m->dry_run && wire_str_equal(m->host, HOST_DISK))
+		return disk_freeze(s, e);
 	if (!m->dry_run)
 		return s->host[0] ? shepherd_go_on(s, m, e) : shepherd_leave_home(s, m, e);
 	if (!s->host[0])
@@ -369,7 +375,7 @@ static void keep_order(struct shepherd *s, struct buf *order)
 
 bool orders_may_precopy(const struct shepherd *s)
 {
-	return !preexec_any(s) && s->link && !s->lent && !s->shares;
+	return !preexec_any(s) && s->link && !shepherd_on_disk(s) && !s->lent && !s->shares;
 }
 
 /* A process that has not got all its memory yet would stand still for the rest of it. However long that takes: the
@@ -413,7 +419,7 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	}
 	r = refuse_move(s, &m, &e);
 	if (r == 0 && !m.dry_run && !m.host.len)
-		return precopy_begin(s) ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
+		return !shepherd_on_disk(s) && precopy_begin(s) ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
 	if (r == 0)
 		r = try_move(s, &m, &e);
 	if (r > 0) {
@@ -485,7 +491,7 @@ static int give_up_host(struct shepherd *s, const uint8_t *body, size_t n)
 	int r = wire_helper_give_up_decode(&m, body, n);
 
 	if (r == 0 && s->host[0] && wire_str_equal(m.node, s->host))
-		deputy_lost(s, "its host was removed from the cluster");
+		host_lost(s, REASON_LINK_LOST, "its host was removed from the cluster");
 	return r;
 }
 
@@ -517,6 +523,9 @@ static const struct order {
     {WIRE_HELPER_FILES, set_lending},
     {WIRE_HELPER_DIRECT, loans_allow_direct},
     {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
+    {WIRE_HELPER_CHECKPOINTS, checkpoints_configure},
+    {WIRE_HELPER_CHECKPOINT, checkpoint_wanted},
+    {WIRE_HELPER_KEEPER, spill_order_keeper},
 };
 
 static void look_for_daemon(struct shepherd *s)
@@ -539,6 +548,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		disconnect(s->orders);
 		next_host_drop(s);
 		room_daemon_gone(s);
+		checkpoints_daemon_gone(s);
 		if (!s->host[0])
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
 				     s->pid);

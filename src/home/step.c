@@ -9,16 +9,22 @@
  *   STEP_MAIL     one may have made the call that was posted to it
  *   STEP_READ     the host's next message has left the socket already; a stream of them pauses for other events
  *   STEP_NEWS     a deputy may have stopped meanwhile: which? A stream of stops pauses likewise
+ *   STEP_WAKE     the process is frozen on disk, and has a signal
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
  *   STEP_PUT_OFF  the order that was put off can be carried out
  *   STEP_STAY     its host has sent it home, where it has no room
+ *   STEP_SPILL    its host is short of memory, and it may spill
+ *   STEP_CHECKPOINT  one is due, and nothing else
  *
  * Must not: wait for an event.
  */
 #include "step.h"
+#include "home/checkpoint/checkpoint.h"
+#include "home/checkpoint/disk.h"
 #include "home/loan/loans.h"
 #include "home/move/retry.h"
+#include "home/move/spill.h"
 #include "home/move/comehome.h"
 #include "home/core/deputy.h"
 #include "home/core/end.h"
@@ -101,6 +107,8 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_READ;
 	if (has_news(s) && !(news_taken && loop_turn_is_over(s->loop)))
 		return STEP_NEWS;
+	if (disk_has_signal(s))
+		return STEP_WAKE;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
 	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link && !next_host_order(s))
@@ -109,6 +117,10 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 		return STEP_PUT_OFF;
 	if (s->wish->room.stays && s->link && !s->lent && s->precopy->state == PRECOPY_NONE && !next_host_order(s))
 		return STEP_STAY;
+	if (spill_is_due(s))
+		return STEP_SPILL;
+	if (!s->wish->stands && !s->wish->room.evicted && checkpoint_is_due(s))
+		return STEP_CHECKPOINT;
 	return STEP_NOTHING;
 }
 
@@ -190,6 +202,15 @@ void shepherd_step(void *arg)
 			s->news = s->stopped;
 			news_taken = true;
 			break;
+		case STEP_WAKE:
+			disk_wake(s);
+			break;
+		case STEP_SPILL:
+			spill_round(s);
+			break;
+		case STEP_CHECKPOINT:
+			checkpoint_take(s);
+			break;
 		case STEP_HOME:
 			come_home(s, s->wish->reason);
 			break;
@@ -206,6 +227,7 @@ void shepherd_step(void *arg)
 		}
 	}
 	jobctl_wake(s);
+	checkpoints_before_sleep(s);
 	if (loans_before_sleep(s) < 0)
 		deputy_lost(s, "its files cannot be looked after");
 	if (has_news(s) || (s->link && link_pending(s->link)))

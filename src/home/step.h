@@ -24,10 +24,13 @@ enum shepherd_next {
 	STEP_MAIL,
 	STEP_READ,
 	STEP_NEWS,
+	STEP_WAKE,
 	STEP_HOME,
 	STEP_ORDERED,
 	STEP_PUT_OFF,
-	STEP_STAY
+	STEP_STAY,
+	STEP_SPILL,
+	STEP_CHECKPOINT
 };
 enum shepherd_next shepherd_next(const struct shepherd *s);
 void shepherd_step(void *arg); /* the shepherd: after each event */

@@ -6,6 +6,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+
+#include "wire/wire.h"
 
 #include "maps.h"
 
@@ -105,6 +108,21 @@ int missing_add(struct missing *m, uint64_t start, uint64_t end, uint64_t home)
 		return -ENOMEM;
 	m->v[at] = (struct missing_part){start, end, home};
 	return 0;
+}
+
+int missing_add_spilled(struct missing *m, const uint8_t *body, size_t n)
+{
+	struct wire_image_spilled list;
+	struct wire_spilled_part p;
+	int r = wire_image_spilled_decode(&list, body, n);
+
+	while (r == 0 && wire_spilled_part_next(&list.parts, &p)) {
+		if (((p.addr | p.at) & (IMAGE_PAGE - 1)) || p.addr >= IMAGE_TASK_END || p.at >= SPILL_STORE_MAX ||
+		    !p.pages || p.pages > MIN(IMAGE_TASK_END - p.addr, SPILL_STORE_MAX - p.at) / IMAGE_PAGE)
+			return -EPROTO;
+		r = missing_add(m, p.addr, p.addr + p.pages * IMAGE_PAGE, p.at);
+	}
+	return r;
 }
 
 int missing_move(struct missing *m, uint64_t from, uint64_t to, uint64_t len)

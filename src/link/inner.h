@@ -30,7 +30,8 @@ enum link_state { /* of the connection, where the link may outlive it */
 };
 
 struct link {
-	SSL *ssl;
+	SSL *ssl; /* NULL with a file */
+	enum { LINK_NO_FILE, LINK_RECORDS, LINK_REPLAYS } file;
 	struct socket_bio socket;
 	bool ready, failed;
 	enum link_state state;
@@ -66,6 +67,11 @@ int link_ssl_result(struct link *l, int r, const char *what, struct err *e);
 int link_wait_ready(struct link *l, short events, uint64_t deadline_ns, const char *what, struct err *e);
 uint64_t link_unacknowledged(const struct link *l); /* bytes that the other machine has yet to confirm */
 void link_release(struct link *l); /* link_free() of one without `again`; without a goodbye where it is not ready */
+
+/* ---- file.c ------------------------------------------------------------------------------------------------------ */
+
+int file_flush(struct link *l, struct err *e);
+int file_read(struct link *l, uint8_t *to, size_t most, struct err *e); /* into room of `in`. 1, or an error */
 
 /* ---- compress.c; errors are in l->error -------------------------------------------------------------------------- */
 

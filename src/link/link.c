@@ -340,7 +340,7 @@ void link_release(struct link *l)
 	if (!l)
 		return;
 	/* In the middle of a record a goodbye cannot be sent; the peer then sees, rightly, a broken connection. */
-	if (l->ready && !l->failed && !l->writing)
+	if (l->ssl && l->ready && !l->failed && !l->writing)
 		(void)SSL_shutdown(l->ssl);
 	ERR_clear_error();
 	SSL_free(l->ssl);

@@ -101,6 +101,8 @@ static int read_more(struct link *l, size_t missing, struct err *e)
 		err_set(&l->error, -ENOMEM, "receiving: out of memory");
 		return link_fail(l, e);
 	}
+	if (l->file)
+		return file_read(l, p, want, e);
 	n = l->again ? again_late(l, p, want) : 0;
 	if (n) {
 		buf_commit(&l->in, n);
@@ -176,7 +178,7 @@ bool link_pending(const struct link *l)
 {
 	if (l->again && (l->failed || l->state == LINK_OVER || again_is_late(l))) /* no event of the fd tells */
 		return true;
-	if (!l->ready || l->failed)
+	if (!l->ready || l->failed || l->file)
 		return false;
 	return l->socket.early.len || (!l->drained && (l->in.len > l->given || SSL_has_pending(l->ssl)));
 }

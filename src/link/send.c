@@ -112,6 +112,8 @@ int link_flush(struct link *l, struct err *e)
 {
 	if (l->failed || !l->ready)
 		return link_not_ready(l, e);
+	if (l->file)
+		return file_flush(l, e);
 	while (unsent(l)) {
 		int r;
 

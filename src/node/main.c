@@ -40,7 +40,9 @@
 #include "node/host/exec.h"
 #include "node/balance/exchange.h"
 #include "node/host/guest_memory.h"
+#include "node/move/freezing.h"
 #include "node/move/helpers.h"
+#include "node/move/spilling.h"
 #include "node/move/homecoming.h"
 #include "node/api/interface.h"
 #include "node/report/day.h"
@@ -174,6 +176,8 @@ static void on_second(void *arg)
 	direct_second(n);
 	drain_second(n);
 	homecoming_second(n);
+	freezing_second(n);
+	spilling_second(n);
 	job_limits_second(n);
 	policy_second(n, dt);
 	exchange_second(n);

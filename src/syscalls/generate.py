@@ -35,12 +35,15 @@ class Bad(Exception):
 
 
 def read_flags(text: str, known: set[str]) -> tuple[set[str], str]:
-    """The flags, and the name of the meaning in C. The compiler refuses one that meaning.h lacks."""
-    meanings = [w[3:] for w in text.split() if re.fullmatch(f"is={NAME}", w)]
-    flags = set(text.split()) - {f"is={m}" for m in meanings[:1]}
+    """The flags, and the fields for is= and undo= in C. The compiler refuses a value that meaning.h lacks."""
+    flags, fields = set(text.split()), ""
+    for key, default in ("is", "other"), ("undo", "never"):
+        value = next((w.partition("=")[2] for w in text.split() if re.fullmatch(f"{key}={NAME}", w)), default)
+        flags.discard(f"{key}={value}")
+        fields += f", .{key} = SYSC_{key.upper()}_{value.upper()}"
     if flags - known:
         raise Bad(f"unknown flags {sorted(flags - known)}")
-    return flags, "SYSC_IS_" + (meanings[0].upper() if meanings else "OTHER")
+    return flags, fields
 
 
 class Arg:
@@ -131,7 +134,7 @@ class Case:
     def __init__(self, row, text):
         head, _, flags = text.partition(";")
         words = head.split()
-        self.flags, self.meaning = read_flags(flags, CASE_FLAGS)
+        self.flags, self.fields = read_flags(flags, CASE_FLAGS)
         names = [a.name for a in row.args]
         self.conds = []
         for text in words.pop(0).split(","):
@@ -180,7 +183,7 @@ class Row:
             raise Bad(f"unknown class '{words[2]}'")
         if self.restart not in RESTARTS:
             raise Bad(f"unknown restart class '{self.restart}'")
-        self.flags, self.meaning = read_flags(flags, FLAGS)
+        self.flags, self.fields = read_flags(flags, FLAGS)
         self.args = [Arg(t) for t in words[4:]]
         if len(self.args) > 6 or len({a.name for a in self.args}) != len(self.args):
             raise Bad("at most six arguments, each name once")
@@ -246,7 +249,7 @@ def emit_cases(row, out):
         cls = ("CASE_" if case.cls in CASE_CLASSES else "SYSC_") + case.cls.upper()
         conds = ", ".join(f"{{{a}, {w}, {m:#x}, {v:#x}}}" for a, w, m, v, _ in case.conds)
         over = ", ".join(f"[{i}] = &arg_{row.nr}_{k}_{i}" for i in sorted(case.over))
-        flags = "".join(f", .{flag} = true" for flag in sorted(case.flags)) + f", .is = {case.meaning}"
+        flags = "".join(f", .{flag} = true" for flag in sorted(case.flags)) + case.fields
         out.append(f'\t{{"{case.symbol}", {cls}, {len(case.conds)}, {{{conds}}}, {{{over}}}{flags}}},')
     out.append("};")
 
@@ -259,7 +262,7 @@ def emit_c(rows):
         otherwise = (row.otherwise or row.cls).upper()
         cases = f".ncases = {len(row.cases)}, .cases = cases_{row.nr}" if row.cases else ".ncases = 0"
         args = ", ".join(a.emit() for a in row.args)
-        flags = "".join(f", .{flag} = true" for flag in sorted(row.flags)) + f", .is = {row.meaning}"
+        flags = "".join(f", .{flag} = true" for flag in sorted(row.flags)) + row.fields
         out.append(f"static const struct sysc_detail detail_{row.nr} = {{SYSC_{otherwise}, {len(row.args)}, "
                    f"{row.own_mask()}, {cases}, .arg = {{{args}}}{flags}}};")
     out += ["", "const struct sysc_row sysc_rows[] = {"]

@@ -62,6 +62,18 @@ enum sysc_meaning sysc_is(unsigned nr, const uint64_t args[6])
 	return c ? c->is : row->detail->is;
 }
 
+enum sysc_undo sysc_undo(unsigned nr, const uint64_t args[6])
+{
+	const struct sysc_row *row = sysc_row(nr);
+	const struct sysc_case *c = sysc_object_case(row, args);
+
+	if (!row)
+		return SYSC_UNDO_NEVER;
+	if (!c)
+		(void)sysc_decide(row, args, &c);
+	return c && !row->detail->undo ? c->undo : row->detail->undo;
+}
+
 bool sysc_ends_process(unsigned nr, const uint64_t args[6], bool last_thread)
 {
 	enum sysc_meaning is = sysc_is(nr, args);

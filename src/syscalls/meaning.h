@@ -75,7 +75,22 @@ enum sysc_meaning {
 	SYSC_IS__MAX
 };
 
+/* What home has to take back of a call when the process goes back to its checkpoint: `undo=` in syscalls.tbl. */
+enum sysc_undo {
+	SYSC_UNDO_NEVER, /* it cannot: the call is an effect */
+	SYSC_UNDO_NOTHING, /* it only asks or sleeps */
+	SYSC_UNDO_WAIT, /* nothing, as long as it fails without having taken anything */
+	SYSC_UNDO_POLL, /* the same; also its result 0 means that */
+	SYSC_UNDO_MASK, /* the thread's signal mask */
+	SYSC_UNDO_POSITION, /* of a file or directory; on other descriptors it is a WAIT */
+	SYSC_UNDO_APPEND, /* what it adds to a file */
+	SYSC_UNDO_OPEN, /* the descriptor, if that only reads a file or directory */
+	SYSC_UNDO_CLOSE, /* of such a one */
+	SYSC_UNDO_CLOEXEC, /* nothing, if the descriptor is younger than the checkpoint */
+};
+
 enum sysc_meaning sysc_is(unsigned nr, const uint64_t args[6]);
+enum sysc_undo sysc_undo(unsigned nr, const uint64_t args[6]);
 bool sysc_ends_process(unsigned nr, const uint64_t args[6], bool last_thread);
 
 #endif

@@ -121,7 +121,7 @@ struct sysc_case {
 	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
 	bool early, newer; /* besides the flags of its row */
-	uint8_t is; /* enum sysc_meaning */
+	uint8_t is, undo; /* enum sysc_meaning, enum sysc_undo */
 };
 
 struct sysc_detail {
@@ -131,7 +131,7 @@ struct sysc_detail {
 	/* The flags, which syscalls.tbl explains. */
 	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, newer, stable, unsettles,
 	    current, alters, enters, signals, stores, splices;
-	uint8_t is; /* enum sysc_meaning; of a row without one, the case decides */
+	uint8_t is, undo; /* enum sysc_meaning, enum sysc_undo; of a row without one, the case decides */
 	uint16_t ncases;
 	const struct sysc_case *cases;
 	struct sysc_arg arg[6];

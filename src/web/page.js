@@ -96,6 +96,8 @@ const clock = us => new Date(us / 1000).toLocaleTimeString('en-GB');
 const id = p => `${p.home}/${p.pid}/${p.start}`;
 const find = key => view.processes.find(p => id(p) === key);
 const mine = () => view.processes.filter(p => everybody || p.own !== false);
+const isFrozen = p => p.node === '(disk)';
+const shownOn = p => isFrozen(p) ? p.home : p.node;
 /* Without the folder of the program. */
 const words = p => safe(p.command || p.comm || '?').replace(/^\S*\/(?=\S)/, '');
 const sentenceOf = s => s && `${/^[a-z]+ /.test(s) && !view.nodes.some(n => s.startsWith(`${n.name} `)) ? s[0].toUpperCase() : s[0]}${s.slice(1)}${s.endsWith('.') ? '' : '.'}`;
@@ -503,8 +505,8 @@ function drawMap() {
 	const nodes = [...view.nodes].sort(byName);
 
 	for (const p of inOrder(mine()))
-		if (by.has(p.node))
-			by.get(p.node).push(p);
+		if (by.has(shownOn(p)))
+			by.get(shownOn(p)).push(p);
 	document.body.classList.toggle('dragging', !!dragging && !!dragging.picture);
 	document.body.classList.toggle('many', nodes.length >= CARDS_FROM);
 	document.body.classList.toggle('crowd', nodes.length >= CROWD_FROM);
@@ -520,7 +522,7 @@ function drawMap() {
 function drawShares(p) {
 	const waits = p.waits || 0, home = p.waits_home || 0;
 	const parts = [['computes', 'computes', Math.max(0, 1 - waits - home)], ['waits', 'waits for a processor', waits], ['waits-home', 'waits for its home', home]];
-	const instead = p.silent ? 'Nothing is known.' : p.queued ? 'No: it has not begun.' : p.state === 'stopped' ? 'No: it is stopped.'
+	const instead = p.silent ? 'Nothing is known.' : p.queued ? 'No: it has not begun.' : isFrozen(p) ? 'No: it is frozen.' : p.state === 'stopped' ? 'No: it is stopped.'
 		: wants(p) < 0.01 && waits <= 0.05 && home <= 0.1 ? 'It has nothing to compute now.'
 		: typeof p.waits !== 'number' && home <= 0.1 ? 'Its waits have not been measured.' : '';
 
@@ -550,8 +552,9 @@ function drawChosenProcess(p) {
 
 	text($('chosen-title'), words(p));
 	text($('chosen-what'), `process ${p.pid}${p.silent ? '' : `, ${bytes(p.memory)}`}`);
-	text($('chosen-where'), p.node === p.home ? `At home on ${p.node}.` : `On ${p.node}; its home is ${p.home}.`);
+	text($('chosen-where'), p.node === p.home ? `At home on ${p.node}.` : isFrozen(p) ? `Frozen on the disk of ${p.home}.` : `On ${p.node}; its home is ${p.home}.`);
 	text($('chosen-why'), sentenceOf(p.why_there ? p.why_there.sentence : p.why));
+	text($('chosen-safe'), p.safety ? `It is ${p.safe ? 'safe' : 'not safe'}: ${safe(p.safety)}.` : '');
 	drawShares(p);
 	text($('elsewhere'), movable ? 'Somewhere else?' : ours ? `It cannot be moved until ${p.node} answers again.` : `It was started on ${p.home}, and is moved from there.`);
 	if (movable)
@@ -573,7 +576,7 @@ function drawChosenProcess(p) {
 }
 
 function drawChosenNode(n) {
-	const here = mine().filter(p => p.node === n.name).sort((a, b) => a.pid - b.pid);
+	const here = mine().filter(p => shownOn(p) === n.name).sort((a, b) => a.pid - b.pid);
 
 	text($('chosen-title'), n.name);
 	text($('chosen-what'), `${stateOf(n)}. ${here.length ? `${count(here.length, 'process')} of yours:` : 'None of your processes is there.'}`);

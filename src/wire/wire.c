@@ -2,6 +2,9 @@
 /* What is the same for all messages; see wire.h. The rest is generated from messages.def. */
 #include "codec.h"
 
+#include <stdlib.h>
+
+#define ROLLBACK_LEAST_NS 20000000000ULL /* in which a switch restarts, or a cable is moved */
 #define MAGIC "GODWIT"
 #define MAGIC_LEN (sizeof(MAGIC) - 1)
 
@@ -103,4 +106,22 @@ int wire_preamble_decode(const uint8_t buf[WIRE_PREAMBLE_SIZE], struct wire_prea
 	default:
 		return -EPROTO;
 	}
+}
+
+int checkpoint_share_parse(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+	long percent = strtol(text, NULL, 10);
+
+	if (!digits || (text[digits] && strcmp(text + digits, "%") != 0) || percent > CHECKPOINT_PERCENT_MAX)
+		return -EINVAL;
+	return (int)percent;
+}
+
+/* To wait for longer than the work took that would be repeated is never worth it. */
+uint64_t rollback_wait_ns(uint64_t patience_ns, uint64_t taken_ns, uint64_t heard_ns)
+{
+	uint64_t ns = heard_ns > taken_ns + ROLLBACK_LEAST_NS ? heard_ns - taken_ns : ROLLBACK_LEAST_NS;
+
+	return ns < patience_ns ? ns : patience_ns;
 }

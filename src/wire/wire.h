@@ -129,6 +129,21 @@ enum helper_end { /* HELPER_ENDED: what became of the process */
 		  HELPER_END_DONE, /* it has ended as programs end */
 		  HELPER_END_LOST,
 };
+#define HOST_DISK "(disk)" /* the host of a process that is frozen in a file at home; no node can have this name */
+#define CHECKPOINT_PERCENT_MAX 50
+
+/* How long a process with a checkpoint waits for a host that was last heard of then. */
+uint64_t rollback_wait_ns(uint64_t patience_ns, uint64_t taken_ns, uint64_t heard_ns);
+int checkpoint_share_parse(const char *text); /* "2%" or "2", in percent; -EINVAL, also above the maximum */
+
+#define SPILL_STORE_MAX (1ULL << 40)
+#define SPILL_KEEPERS_MAX 64
+
+enum run_option { /* bits: what `godwit run` was told for a family */
+		  RUN_REPEAT_OUTPUT = 1,
+		  RUN_SPILL = 2,
+};
+
 enum helper_room { /* HELPER_ROOM: does the process fit at home? */
 		   HELPER_ROOM_NO,
 		   HELPER_ROOM_YES,

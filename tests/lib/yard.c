@@ -6,8 +6,8 @@
  *
  * yard [--bin DIR] [--dir DIR]       commands on standard input, results on standard output:
  *
- * - move PID HOST: HOST is any name, or "home" -> moved PID HOST ERRNO FREEZE_US TOTAL_US BYTES TEXT; when it has
- * failed before that -> refused PID WORD..., the words of src/wire/reasons.def
+ * - move PID HOST: HOST is any name, "home" or "(disk)" -> moved PID HOST ERRNO FREEZE_US TOTAL_US BYTES TEXT; when it
+ * has failed before that -> refused PID WORD..., the words of src/wire/reasons.def
  * - trace PID on|off -> trace PID TEXT, for each call
  * - fault KIND TEXT: GODWIT_FAULT of those of the KIND (shepherd or agent) started from now on; TEXT may be "-"
  * - preload KIND FILE: their LD_PRELOAD; "-" for none
@@ -16,12 +16,18 @@
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
  * - evict PID: the host that it was last moved to is short of memory
+ * - checkpoints PERCENT OPTIONS DIRECTORY: HELPER_CHECKPOINTS of all shepherds; at first they get none
+ * - budget PID BYTES: HELPER_BUDGET for its agent
+ * - keeper PID KEEPER BYTES: HELPER_KEEPER
+ * - checkpoint PID: take one now
  * - direct no|yes|DIRECTORY...: [files] direct of all shepherds; at first YARD_DIRECT, or no
  * - compress 0|1: may new links compress? They may
  * - openers 0|1: do agents get openers? They do
  * - short-cuts 0|1: do hosts reach each other? They do
  * - ahead NS: what home's monotonic clock is said to be ahead of the host's; nothing is right
  * - at any time -> cost PID US: an agent says what a call takes
+ * - at any time -> safety PID SAFE ANSWERS TAKEN_NS TEXT, went-back PID REPEATED_US, and spill PID ABSENT TRAVELLED
+ * KEEPER:BYTES...
  * - at any time -> ended PID HOW TEXT: a shepherd has ended
  */
 #include <errno.h>
@@ -84,6 +90,10 @@ static struct {
 	char dir[200];
 	char fault[2][200], preload[2][200]; /* of agents and of shepherds */
 	char direct[200];
+	struct {
+		unsigned percent, options;
+		char directory[200];
+	} checkpoints;
 	bool no_openers, no_short_cuts;
 	uint16_t port;
 	int64_t ahead_ns;
@@ -329,6 +339,49 @@ static void tell_direct(int fd)
 		send_to(fd, &b, -1);
 }
 
+static void tell_checkpoints(int fd)
+{
+	struct wire_helper_checkpoints m = {(uint8_t)y.checkpoints.percent, (uint8_t)y.checkpoints.options, 0,
+					    wire_str(y.checkpoints.directory)};
+	struct buf b = {0};
+
+	if (m.directory.len && wire_helper_checkpoints_encode(&m, &b) == 0)
+		send_to(fd, &b, -1);
+}
+
+static void say_safety(int fd, unsigned type, const uint8_t *body, size_t n)
+{
+	struct wire_helper_went_back back;
+	struct wire_helper_safety m;
+
+	for (const struct shepherd *s = y.shepherds; s < y.shepherds + SLOTS; s++) {
+		if (!s->used || s->fd != fd)
+			continue;
+		if (type == WIRE_HELPER_WENT_BACK && wire_helper_went_back_decode(&back, body, n) == 0)
+			say("went-back %d %" PRIu64, s->pid, back.repeated_us);
+		else if (wire_helper_safety_decode(&m, body, n) == 0)
+			say("safety %d %d %d %" PRIu64 " %.*s", s->pid, m.safe, m.answers, m.taken_ns,
+			    (int)m.sentence.len, m.sentence.len ? (const char *)m.sentence.data : "");
+	}
+}
+
+static void say_spill(int fd, const uint8_t *body, size_t n)
+{
+	struct wire_keeper_state k;
+	struct wire_helper_spill m;
+	char keepers[200] = "";
+
+	if (wire_helper_spill_decode(&m, body, n) < 0)
+		return;
+	while (wire_keeper_state_next(&m.keepers, &k))
+		(void)snprintf(keepers + strlen(keepers), sizeof(keepers) - strlen(keepers), " %" PRId64 ":%" PRIu64,
+			       k.pid, k.bytes);
+	for (const struct shepherd *s = y.shepherds; s < y.shepherds + SLOTS; s++) {
+		if (s->used && s->fd == fd)
+			say("spill %d %" PRIu64 " %" PRIu64 "%s", s->pid, m.absent, m.travelled, keepers);
+	}
+}
+
 static void start_opener(const uint8_t *body, size_t n, int fd)
 {
 	char path[300], uid[16], *argv[] = {path, NULL, uid, NULL};
@@ -373,6 +426,7 @@ static void hello(int fd, const uint8_t *body, size_t n)
 	}
 	if (y.direct[0])
 		tell_direct(fd);
+	tell_checkpoints(fd);
 	for (size_t i = 0; i < SLOTS; i++) {
 		if (y.forked[i].fd && y.forked[i].guest == h.pid) {
 			shepherd_of((pid_t)h.pid)->agent_pid = y.forked[i].helper;
@@ -585,6 +639,13 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	case WIRE_HELPER_ENDED:
 		ended(fd, body, h.length);
 		break;
+	case WIRE_HELPER_SAFETY:
+	case WIRE_HELPER_WENT_BACK:
+		say_safety(fd, h.type, body, h.length);
+		break;
+	case WIRE_HELPER_SPILL:
+		say_spill(fd, body, h.length);
+		break;
 	case WIRE_HELPER_TRACE:
 		trace(fd, body, h.length);
 		break;
@@ -667,6 +728,12 @@ static void command_move(pid_t pid, const char *host)
 			return;
 		}
 		(void)snprintf(m->host, sizeof(m->host), "%s", host);
+		if (strcmp(host, HOST_DISK) == 0) {
+			m->prepared = m->want_shepherd = true;
+			ensure_shepherd(pid);
+			try_go(m);
+			return;
+		}
 		for (size_t k = 0; k < sizeof(m->psk); k++)
 			m->psk[k] = (uint8_t)(random() >> 3);
 		m->agent_pid = spawn("godwit-agent", "--mig", m->id);
@@ -686,6 +753,37 @@ static void set_compress(bool yes)
 		(void)unlink(path);
 	else if (file_write_until_boot(path, "yes\n", 4, 0644) < 0)
 		perror(path);
+}
+
+/* False: it is none of those about checkpoints and spilling. */
+static bool command_rescue(const char *line)
+{
+	struct wire_helper_budget budget;
+	struct wire_helper_keeper keeper;
+	struct shepherd *s;
+	struct buf out = {0};
+	int pid;
+
+	if (sscanf(line, "checkpoints %u %u %199[^\n]", &y.checkpoints.percent, &y.checkpoints.options,
+		   y.checkpoints.directory) == 3) {
+		for (size_t i = 0; i < SLOTS; i++) {
+			if (y.shepherds[i].used && y.shepherds[i].hello)
+				tell_checkpoints(y.shepherds[i].fd);
+		}
+	} else if (sscanf(line, "checkpoint %d", &pid) == 1 && (s = shepherd_of(pid))) {
+		if (wire_helper_checkpoint_encode(&(struct wire_helper_checkpoint){0}, &out) == 0)
+			send_to(s->fd, &out, -1);
+	} else if (sscanf(line, "budget %d %" SCNu64, &pid, &budget.bytes) == 2 && (s = shepherd_of(pid))) {
+		if (wire_helper_budget_encode(&budget, &out) == 0)
+			send_to(s->agent, &out, -1);
+	} else if (sscanf(line, "keeper %d %" SCNd64 " %" SCNu64, &pid, &keeper.pid, &keeper.most) == 3 &&
+		   (s = shepherd_of(pid))) {
+		if (wire_helper_keeper_encode(&keeper, &out) == 0)
+			send_to(s->fd, &out, -1);
+	} else {
+		return false;
+	}
+	return true;
 }
 
 static void command(char *line)
@@ -743,7 +841,7 @@ static void command(char *line)
 	} else if (sscanf(line, "status %d", &pid) == 1) {
 		s = shepherd_of(pid);
 		say("status %d %s", pid, s ? s->status : "home 0 0");
-	} else {
+	} else if (!command_rescue(line)) {
 		say("? %s", line);
 	}
 }

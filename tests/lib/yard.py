@@ -27,6 +27,9 @@ class Yard:
         self.refused = {}    # pid -> words of all the reasons why its last move was refused
         self.status = {}     # pid -> last status
         self.costs = {}      # pid -> [microseconds of a call], as its agents have reported
+        self.safety = {}     # pid -> (is it safe?, when its checkpoint was taken, why not)
+        self.went_back = {}  # pid -> [microseconds that it repeats]
+        self.spill = {}      # pid -> (bytes that are absent, that have travelled, {keeper: bytes})
         self.traces = []
         self.made = {}       # name of a call -> [how often it was made by a deputy, how often it brought a guest home]
 
@@ -49,6 +52,15 @@ class Yard:
             self.refused[int(w[1])] = w[2].split()
         elif w[0] == 'cost':
             self.costs.setdefault(int(w[1]), []).append(int(w[2]))
+        elif w[0] == 'safety':
+            safe, answers, taken, why = w[2].split(' ', 3)
+            self.safety[int(w[1])] = safe == '1', int(taken), why
+            self.lines += [f'checkpoint {w[1]} {why}'] * int(answers)
+        elif w[0] == 'spill':
+            absent, travelled, *keepers = w[2].split()
+            self.spill[int(w[1])] = int(absent), int(travelled), dict(map(int, k.split(':')) for k in keepers)
+        elif w[0] == 'went-back':
+            self.went_back.setdefault(int(w[1]), []).append(int(w[2]))
         elif w[0] == 'trace':
             self.traces.append(w[2])
         else:
@@ -98,6 +110,11 @@ class Yard:
         if gone:
             return -3, 0, 0, 0, gone
         raise Lost(f'move of {pid} to {host} took more than {deadline} s')
+
+    def checkpoint(self, pid: int) -> str:
+        """Has one taken now. Returns why it has got none."""
+        self.send(f'checkpoint {pid}')
+        return self.wait_line(f'checkpoint {pid}').split(' ', 2)[2]
 
     def log_size(self) -> int:
         return os.fstat(self.log.fileno()).st_size

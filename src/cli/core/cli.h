@@ -116,6 +116,7 @@ int verb_exec(struct cli *cx);
 int verb_make(struct cli *cx);
 int verb_recipe(struct cli *cx);
 int verb_cc(struct cli *cx);
+int verb_checkpoint(struct cli *cx);
 int verb_migrate(struct cli *cx);
 int verb_ps(struct cli *cx);
 int verb_top(struct cli *cx);

@@ -101,6 +101,8 @@ static void put(FILE *f, const json_t *event)
 		else
 			(void)fprintf(f, "begun on %s: ", node);
 		(void)fputs(command ? command : "?", f);
+	} else if (json_object_get(event, "repeated_us")) {
+		(void)fprintf(f, "went back to its checkpoint%s%s", colon, why);
 	} else if (!strcmp(what, "moved") || !strcmp(what, "home")) {
 		_cleanup_free_ char *from = out_safe(out_str(event, "from"));
 

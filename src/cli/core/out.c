@@ -223,6 +223,11 @@ double out_num(const json_t *j, const char *key)
 	return json_number_value(json_object_get(j, key));
 }
 
+const char *out_yes_no(const json_t *object, const char *key)
+{
+	return !json_object_get(object, key) ? "-" : out_bool(object, key) ? "yes" : "no";
+}
+
 bool out_bool(const json_t *j, const char *key)
 {
 	return json_is_true(json_object_get(j, key));

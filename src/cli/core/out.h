@@ -57,6 +57,7 @@ void out_json_line(const json_t *j); /* one of a stream */
 /* Fields of a reply; defaults for what is missing or of another type. */
 const char *out_str(const json_t *j, const char *key);
 double out_num(const json_t *j, const char *key);
+const char *out_yes_no(const json_t *object, const char *key); /* "-" if it is not there */
 bool out_bool(const json_t *j, const char *key);
 
 #endif

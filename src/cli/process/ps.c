@@ -10,12 +10,12 @@
 static const struct {
 	struct out_column c;
 	bool always; /* on a terminal too, when it is the same in all rows */
-} columns[] = {{{"PID", true}, true},      {{"USER"}, false},     {{"HOME"}, false},     {{"NODE"}, true},
-	       {{"STATE"}, false},         {{"CPU", true}, true}, {{"MEM", true}, true}, {{"MOVES", true}, false},
-	       {{"CALLS/s", true}, false}, {{"REASON"}, false},   {{"COMMAND"}, true}};
+} columns[] = {{{"PID", true}, true},    {{"USER"}, false},          {{"HOME"}, false},     {{"NODE"}, true},
+	       {{"STATE"}, false},       {{"SAFE"}, false},          {{"CPU", true}, true}, {{"MEM", true}, true},
+	       {{"MOVES", true}, false}, {{"CALLS/s", true}, false}, {{"REASON"}, false},   {{"COMMAND"}, true}};
 
 #define COLUMNS ARRAY_SIZE(columns)
-enum { HOME = 2, STATE = 4 }; /* of them */
+enum { HOME = 2, STATE = 4, SAFE = 5 }; /* of them */
 
 struct row {
 	char pid[24], cpu[24], mem[24], moves[24], calls[24];
@@ -26,19 +26,21 @@ static void fill(struct row *r, const json_t *p)
 {
 	const char *command = out_str(p, "command"), *reason = out_str(p, "reason");
 
+	if (out_width(stdout) == 0 && out_bool(p, "safe") && !strcmp(reason, "-"))
+		reason = "safe";
 	(void)snprintf(r->pid, sizeof(r->pid), "%.0f", out_num(p, "pid"));
 	(void)snprintf(r->cpu, sizeof(r->cpu), "%.2f", out_num(p, "cpu"));
 	(void)snprintf(r->moves, sizeof(r->moves), "%.0f", out_num(p, "moves"));
 	(void)snprintf(r->calls, sizeof(r->calls), "%.0f", out_num(p, "calls_per_s"));
 	memcpy(r->cells,
 	       (const char *const[COLUMNS]){
-		   r->pid, out_str(p, "user"), out_str(p, "home"), out_str(p, "node"), out_str(p, "state"), r->cpu,
-		   out_size(r->mem, sizeof(r->mem), out_num(p, "memory")), r->moves, r->calls,
-		   out_bool(p, "pinned") ? "pinned" : reason, *command ? command : out_str(p, "comm")},
+		   r->pid, out_str(p, "user"), out_str(p, "home"), out_str(p, "node"), out_str(p, "state"),
+		   out_yes_no(p, "safe"), r->cpu, out_size(r->mem, sizeof(r->mem), out_num(p, "memory")), r->moves,
+		   r->calls, out_bool(p, "pinned") ? "pinned" : reason, *command ? command : out_str(p, "comm")},
 	       sizeof(r->cells));
 }
 
-/* People see what tells processes apart, so that the command has room; a script gets every column. */
+/* People see what tells processes apart, so that the command has room; a script gets the columns of version 0.1.0. */
 static void choose(const struct row *rows, size_t n, bool *shown)
 {
 	for (size_t c = 0; c < COLUMNS; c++) {
@@ -51,8 +53,11 @@ static void choose(const struct row *rows, size_t n, bool *shown)
 		}
 		shown[c] = out_width(stdout) == 0 || columns[c].always || !(empty || equal);
 	}
-	for (size_t i = 0; i < n; i++) /* else guests look like programs of this node */
-		shown[HOME] |= !strcmp(rows[i].cells[STATE], "guest");
+	shown[SAFE] = false;
+	for (size_t i = 0; i < n; i++) {
+		shown[HOME] |= !strcmp(rows[i].cells[STATE], "guest"); /* else guests look like programs of this node */
+		shown[SAFE] |= out_width(stdout) && strcmp(rows[i].cells[SAFE], "-") != 0;
+	}
 }
 
 static size_t print(const json_t *list)

@@ -60,6 +60,22 @@ static json_t *register_params(struct cli *cx, uint64_t patience, pid_t lost)
 	return params;
 }
 
+static int protection_params(struct cli *cx, json_t *params, struct err *e)
+{
+	int percent = cli_given(cx, "checkpoints") ? checkpoint_share_parse(cli_value(cx, "checkpoints")) : 0;
+
+	if (percent < 0)
+		return err_set(e, -EINVAL, "run: --checkpoints is a whole percentage up to %d%%",
+			       CHECKPOINT_PERCENT_MAX);
+	if (cli_given(cx, "checkpoints"))
+		(void)json_object_set_new(params, "checkpoints", json_integer(percent));
+	if (cli_given(cx, "repeat-output"))
+		(void)json_object_set_new(params, "repeat_output", json_true());
+	if (cli_given(cx, "spill"))
+		(void)json_object_set_new(params, "spill", json_true());
+	return 0;
+}
+
 static void warn(const json_t *reply)
 {
 	_cleanup_free_ char *node = out_safe(out_str(reply, "node")), *why = out_safe(out_str(reply, "warning"));
@@ -91,7 +107,7 @@ static int begin(struct cli *cx, pid_t lost)
 		 (patience < PATIENCE_MIN || patience > PATIENCE_MAX))
 		(void)err_set(&e, -EINVAL, "run: --patience is a time between 10s and 7d");
 	params = register_params(cx, patience, lost);
-	if (e.code || run_turn_params(cx, params, &e) < 0) {
+	if (e.code || protection_params(cx, params, &e) < 0 || run_turn_params(cx, params, &e) < 0) {
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
@@ -108,6 +124,11 @@ static int begin(struct cli *cx, pid_t lost)
 	else if (!json_object_get(reply, "mark") &&
 		 (json_object_get(params, "memory") || json_object_get(params, "cpus")))
 		(void)fputs("godwit: godwitd is too old for --memory and --queue; the program begins without them\n",
+			    stderr);
+	else if (!json_object_get(reply, "mark") &&
+		 (json_object_get(params, "checkpoints") || json_object_get(params, "repeat_output") ||
+		  json_object_get(params, "spill")))
+		(void)fputs("godwit: godwitd is too old for checkpoints and --spill; the program begins without them\n",
 			    stderr);
 	take_mark(reply);
 	return cli_exec(cx->argv);

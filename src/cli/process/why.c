@@ -83,6 +83,35 @@ static void print_usage(const json_t *usage)
 	(void)printf("\n");
 }
 
+static void print_safety(const json_t *reply)
+{
+	_cleanup_free_ char *sentence = out_safe(out_str(reply, "safety"));
+
+	if (json_object_get(reply, "safe"))
+		(void)printf("It is %s: %s.\n", out_bool(reply, "safe") ? "safe" : "not safe",
+			     sentence ? sentence : "?");
+}
+
+static void print_spill(const json_t *spill)
+{
+	const json_t *place;
+	char size[24];
+	size_t i;
+
+	if (!spill)
+		return;
+	(void)printf("It has spilled %s; %.0f blocks of 64 KiB travel each second. Its store has",
+		     out_size(size, sizeof(size), out_num(spill, "bytes")), out_num(spill, "blocks_per_s"));
+	json_array_foreach(json_object_get(spill, "places"), i, place)
+	{
+		_cleanup_free_ char *node = out_safe(out_str(place, "node"));
+
+		(void)printf("%s %s on %s", i ? "," : "", out_size(size, sizeof(size), out_num(place, "bytes")),
+			     node ? node : "?");
+	}
+	(void)printf(".\n");
+}
+
 static void print_last_home(const json_t *reply)
 {
 	const char *reason = out_str(reply, "last_home_reason"), *call = out_str(reply, "last_home_call");
@@ -141,8 +170,9 @@ int verb_why(struct cli *cx)
 		(void)printf("A guest of this node has the same number:\n");
 	_cleanup_free_ char *comm = out_safe(out_str(reply, "comm"));
 
-	(void)printf("%lld (%s): home %s, computes on %s (%s)\n", (long long)pid, comm, out_str(reply, "home"),
-		     out_str(reply, "node"), out_str(reply, "state"));
+	(void)printf("%lld (%s): home %s, %s on %s (%s)\n", (long long)pid, comm, out_str(reply, "home"),
+		     strcmp(out_str(reply, "state"), "frozen") ? "computes" : "waits", out_str(reply, "node"),
+		     out_str(reply, "state"));
 	reasons = json_object_get(reply, "reasons");
 	if (json_array_size(reasons) == 0 && !strcmp(out_str(reply, "state"), "away"))
 		(void)printf("It moves on when its host is overloaded; \"godwit why %lld\" on %s compares the nodes.\n",
@@ -160,6 +190,8 @@ int verb_why(struct cli *cx)
 
 		(void)printf("  %-14s %s\n", out_str(reason, "reason"), sentence);
 	}
+	print_safety(reply);
+	print_spill(json_object_get(reply, "spill"));
 	print_last_home(reply);
 	print_usage(json_object_get(reply, "usage"));
 	print_calls(json_object_get(reply, "calls"));

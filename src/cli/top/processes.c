@@ -24,6 +24,7 @@ enum column {
 	COL_MEM,
 	COL_CALLS,
 	COL_AWAY,
+	COL_SAFE,
 	COL_WHY,
 	COL__MAX
 };
@@ -33,12 +34,13 @@ static const struct {
 	int width, from; /* from: columns of the terminal from which on it is there */
 	bool right;
 } columns[COL__MAX] = {
-    [COL_PID] = {"PID", 7, 60, true},       [COL_USER] = {"USER", 8, 60, false},
-    [COL_NAME] = {"PROCESS", 12, 0, false}, [COL_HOME] = {"HOME", 4, WIDE, false},
-    [COL_NODE] = {"NODE", 4, WIDE, false},  [COL_WHERE] = {"WHERE", 6, 0, false},
-    [COL_CPU] = {"CPU", 5, 50, true},       [COL_WAITS] = {"WAITS", 7, 60, true},
-    [COL_MEM] = {"MEM", 6, 80, true},       [COL_CALLS] = {"CALLS/s", 8, WIDE, true},
-    [COL_AWAY] = {"AWAY", 10, WIDE, true},  [COL_WHY] = {"WHY THERE", 20, 0, false},
+    [COL_PID] = {"PID", 7, 60, true},        [COL_USER] = {"USER", 8, 60, false},
+    [COL_NAME] = {"PROCESS", 12, 0, false},  [COL_HOME] = {"HOME", 4, WIDE, false},
+    [COL_NODE] = {"NODE", 4, WIDE, false},   [COL_WHERE] = {"WHERE", 6, 0, false},
+    [COL_CPU] = {"CPU", 5, 50, true},        [COL_WAITS] = {"WAITS", 7, 60, true},
+    [COL_MEM] = {"MEM", 6, 80, true},        [COL_CALLS] = {"CALLS/s", 8, WIDE, true},
+    [COL_AWAY] = {"AWAY", 10, WIDE, true},   [COL_SAFE] = {"SAFE", 5, 80, true},
+    [COL_WHY] = {"WHY THERE", 20, 0, false},
 };
 
 struct layout {
@@ -61,7 +63,7 @@ static void where_text(const struct pen *p, const json_t *row, char *buf, size_t
 /* Leaves out the columns that would be the same in all rows. Those to sort by stay. */
 static void drop_equal(const struct top *t, struct layout *l)
 {
-	bool users = false, homes = false, calls = false, away = false;
+	bool users = false, homes = false, calls = false, away = false, safe = false;
 
 	for (size_t i = 0; i < t->n_rows; i++) {
 		const json_t *row = t->rows[i].p;
@@ -70,11 +72,13 @@ static void drop_equal(const struct top *t, struct layout *l)
 		homes |= strcmp(out_str(row, "home"), out_str(t->view, "self")) != 0;
 		calls |= out_num(row, "calls_per_s") >= 1;
 		away |= top_is_away(row);
+		safe |= json_object_get(row, "safe") != NULL;
 	}
 	l->w[COL_USER] *= users;
 	l->w[COL_HOME] *= homes;
 	l->w[COL_CALLS] *= calls;
 	l->w[COL_AWAY] *= away;
+	l->w[COL_SAFE] *= safe;
 }
 
 static struct layout lay_out(const struct pen *p)
@@ -184,6 +188,7 @@ static void draw_figures(struct pen *p, int y, const struct layout *l, const jso
 	put_cell(p, y, l, COL_MEM, look, wide ? say_bytes(memory).s : say_bytes_short(memory).s);
 	put_cell(p, y, l, COL_CALLS, look, calls >= 1 ? say_count((uint64_t)calls).s : "-");
 	put_cell(p, y, l, COL_AWAY, look, top_is_away(row) ? say_seconds((uint64_t)out_num(row, "there_s")).s : "-");
+	put_cell(p, y, l, COL_SAFE, look, out_yes_no(row, "safe"));
 }
 
 static void why_cell(const json_t *row, bool wide, char *buf, size_t cap)
@@ -310,6 +315,8 @@ static void speed_text(const struct top *t, const json_t *row, char *buf, size_t
 		(void)snprintf(buf, cap, "Unless --retry has, start it again: godwit run %s", out_str(row, "command"));
 	else if (out_bool(row, "silent"))
 		(void)snprintf(buf, cap, "Nothing is known of its speed.");
+	else if (!strcmp(out_str(row, "state"), "frozen"))
+		(void)snprintf(buf, cap, "It is frozen, and does not compute.");
 	else if (is_stopped(row))
 		(void)snprintf(buf, cap, "It is stopped; k and CONT let it go on.");
 	else if (waits >= 0.05 && out_num(node, "programs") > out_num(node, "cpus") && strcmp(programs.s, cpus.s) != 0)
@@ -379,6 +386,9 @@ void top_draw_details(struct pen *p, int y, int x)
 	y = draw_detail(p, y + 1, x, end, top_is_lost(row) ? "Why gone?" : "Why there?", text);
 	speed_text(p->t, row, text, sizeof(text));
 	y = draw_detail(p, y, x, end, top_is_lost(row) ? "What helps?" : "Full speed?", text);
+	(void)snprintf(text, sizeof(text), "%s: %s.", out_bool(row, "safe") ? "Yes" : "No", out_str(row, "safety"));
+	if (json_object_get(row, "safe"))
+		y = draw_detail(p, y, x, end, "Safe?", text);
 	if (!strcmp(out_str(there, "kind"), "confine") || out_bool(row, "silent") || out_num(row, "waits") >= 0.05)
 		(void)draw_detail(p, y, x, end, "What helps?", cli_advice_for(out_str(there, "reason")));
 }

@@ -128,6 +128,7 @@ struct agent {
 	struct agent_postcopy *postcopy;
 	struct shared_objects *objects;
 	struct served *served;
+	struct agent_spill *spill;
 	struct twins *twins;
 	struct agent_waits *waits;
 	struct windows *windows; /* NULL: none were needed yet */

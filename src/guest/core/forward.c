@@ -80,7 +80,8 @@ int agent_note_forwarded(struct guest_thread *g, const struct seccomp_notif *req
 	if (r < 0)
 		return r;
 	agent_note_question(g);
-	if (a->postcopy->moved) /* the deputy uses some of the guest's addresses for its calls */
+	if (a->postcopy->moved &&
+	    !a->postcopy->spills) /* the deputy uses some of the guest's addresses for its calls */
 		postcopy_finish(a);
 	g->call = (struct agent_call){.phase = CALL_AT_HOME,
 				      .id = req->id,

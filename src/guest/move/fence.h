@@ -11,7 +11,7 @@
 #include "syscalls/syscalls.h"
 
 #define FENCE_MEMFD SYSC_DIRECT_FDS /* lower numbers are home's to give out; the next is for stub/windows.c */
-#define FENCE_UFFDS 2 /* one for files' ranges and one for post-copy */
+#define FENCE_UFFDS 3 /* for files' ranges, for post-copy, and for spilling */
 
 uid_t fence_choose_uid(void);
 /* In the child. It keeps memfd as FENCE_MEMFD, reports by sock (SOCK_SEQPACKET), and waits to be taken apart. */

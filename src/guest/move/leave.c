@@ -14,6 +14,7 @@
 #include "guest/core/heartbeat.h"
 #include "guest/memory/mappings.h"
 #include "postcopy.h"
+#include "spill.h"
 #include "guest/core/registers.h"
 #include "guest/core/stats.h"
 #include "guest/task/stops.h"
@@ -59,7 +60,9 @@ static int send_image(struct agent *a, struct capture *c, struct err *e)
 	for (size_t i = 0; i < threads.n; i++)
 		threads.v[i] = a->threads[i]->image;
 	c->patience_ns = heartbeat_frozen_ns(a); /* to give up is to lose the process */
-	r = capture_send(c, &a->b.head, &threads, a->link, e);
+	r = spill_send_list(a);
+	if (r == 0)
+		r = capture_send(c, &a->b.head, &threads, a->link, e);
 	free(threads.v);
 	return r;
 }
@@ -91,7 +94,9 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		r = tracee_find_syscall(t, h->vdso_start, h->vdso_end);
 	if (r == 0)
 		r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
-	if (r == 0) {
+	if (r == 0 && (a->freeze == WIRE_FREEZE_SPILL || a->freeze == WIRE_FREEZE_SPILL_ALL)) {
+		r = spill_send_pages(a, &m, a->freeze == WIRE_FREEZE_SPILL_ALL);
+	} else if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
 		sparse_mark(&m, t->pid, a->pagemap);
 		c.brought = a->track ? NULL : &a->b.brought;
@@ -100,7 +105,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		c.held = held ? &a->postcopy->missing : NULL;
 		if (proc_read_stat(t->pid, &st) == 0)
 			h->bytes = (uint64_t)st.rss_pages * IMAGE_PAGE;
-		c.postcopy = a->freeze == WIRE_FREEZE_ON && h->bytes >= CAPTURE_BIG_BYTES;
+		c.postcopy = a->freeze == WIRE_FREEZE_ON && h->bytes >= CAPTURE_BIG_BYTES && !a->postcopy->spills;
 		r = send_image(a, &c, e);
 	}
 	if (r < 0 && e && !e->code)
@@ -116,6 +121,9 @@ void agent_give_image(struct agent *a)
 	bool held;
 	int r;
 
+	if (a->spill->of_maker)
+		agent_end(a, 1, "process %d cannot leave, as it has the memory of its parent, which spills",
+			  a->home_pid);
 	for (size_t i = 0; i < a->threads_n; i++)
 		registers_fetch_section(a->threads[i]);
 	held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);

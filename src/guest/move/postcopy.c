@@ -12,6 +12,7 @@
  * over what was unmapped. Documentation/admin-guide/mm/userfaultfd.rst of the kernel.
  */
 #include "postcopy.h"
+#include "spill.h"
 #include "guest/loan/loans.h"
 #include "guest/time/cputime.h"
 #include "guest/memory/file_pages.h"
@@ -44,6 +45,7 @@
 #define RELEASE_BYTES (64ULL << 20) /* at a time */
 #define RELEASE_PARTS 1024 /* at most, of one mapping, which may be huge and empty */
 #define RELEASE_NS (500 * NSEC_PER_USEC) /* for parts in a row, and for the guest afterwards */
+#define FORESEEN_MOST 16 /* blocks for each wait of a guest that spills */
 #define LOOKS 64 /* at places that are foreseen, and may be there already */
 
 /* A kernel that can track what is written does so: agent_prepare() has asked it. */
@@ -52,10 +54,40 @@ static int choose_features(struct agent *a)
 	struct uffdio_api api = {.api = UFFD_API};
 
 	api.features = UFFD_FEATURE_EVENT_REMAP | UFFD_FEATURE_EVENT_REMOVE | UFFD_FEATURE_EVENT_UNMAP;
-	a->postcopy->track = a->track;
-	if (a->track)
+	a->postcopy->track = a->track && !a->postcopy->spills;
+	if (a->postcopy->track)
 		api.features |= AGENT_TRACK;
 	return ioctl(a->postcopy->uffd, UFFDIO_API, &api) < 0 ? -errno : 0;
+}
+
+int postcopy_spills(struct agent *a, int uffd)
+{
+	cleanup_closep(&a->postcopy->uffd);
+	a->postcopy->uffd = uffd;
+	a->postcopy->spills = true;
+	return choose_features(a);
+}
+
+/* The child's copy is the kernel's. */
+bool postcopy_before_fork(struct agent *a, bool shares)
+{
+	postcopy_finish(a);
+	if (!shares && !spill_has_room_for(a, 0, IMAGE_TASK_END))
+		return false;
+	if (!shares)
+		postcopy_fetch(a, 0, IMAGE_TASK_END);
+	return true;
+}
+
+void postcopy_after_fork(struct agent *a)
+{
+	struct agent_postcopy *p = a->postcopy;
+
+	spill_after_fork(a);
+	cleanup_closep(&p->uffd);
+	missing_release(&p->missing);
+	buf_release(&p->asked);
+	*p = (struct agent_postcopy){.uffd = -1, .left = p->left};
 }
 
 int postcopy_announce(struct agent *a, const uint8_t *body, size_t n)
@@ -103,7 +135,7 @@ static void out_of_memory(struct agent *a)
 /* For what the guest has in [start, end), which is of this part. */
 static void request_range(struct agent *a, const struct missing_part *part, uint64_t start, uint64_t end)
 {
-	struct wire_page_run run = {.addr = part->home + (start - part->start), .pages = (end - start) / IMAGE_PAGE};
+	struct postcopy_request run = {part->home + (start - part->start), (end - start) / IMAGE_PAGE, start};
 	struct wire_postcopy_request m = {.addr = run.addr, .pages = (uint32_t)run.pages};
 
 	if (buf_append(&a->postcopy->asked, &run, sizeof(run)) < 0 ||
@@ -114,12 +146,12 @@ static void request_range(struct agent *a, const struct missing_part *part, uint
 
 static size_t requests_open(const struct agent_postcopy *p)
 {
-	return p->asked.len / sizeof(struct wire_page_run);
+	return p->asked.len / sizeof(struct postcopy_request);
 }
 
-static struct wire_page_run request_at(const struct agent_postcopy *p, size_t i)
+static struct postcopy_request request_at(const struct agent_postcopy *p, size_t i)
 {
-	struct wire_page_run run;
+	struct postcopy_request run;
 
 	memcpy(&run, buf_head(&p->asked) + i * sizeof(run), sizeof(run));
 	return run;
@@ -131,7 +163,7 @@ static uint64_t bytes_asked(const struct agent_postcopy *p, const struct missing
 	uint64_t home = part->home + (at - part->start);
 
 	for (size_t i = requests_open(p); i-- > 0;) {
-		struct wire_page_run run = request_at(p, i);
+		struct postcopy_request run = request_at(p, i);
 
 		if (run.addr <= home && home < run.addr + run.pages * IMAGE_PAGE)
 			return MIN(run.addr + run.pages * IMAGE_PAGE - home, part->end - at);
@@ -150,6 +182,7 @@ static void ask_for(struct agent *a, const struct missing_part *part, uint64_t p
 	forecast_note(&p->forecast, page);
 	p->waited_ns = clock_mono_ns();
 	p->next = end;
+	p->foreseen = FORESEEN_MOST;
 }
 
 /* Home answers no question about a process that may be about to become another one. */
@@ -331,6 +364,10 @@ static void ask_on(struct agent *a, bool all)
 	/* Home has the image, and may be about to have the process. */
 	if (a->state == AGENT_FROZEN || (p->leaves && !all))
 		return;
+	while (p->spills && !all && p->foreseen && !begins_program(a) && ask_foreseen(a))
+		p->foreseen--;
+	if (p->spills)
+		return;
 	if (!p->missing.n && !requests_open(p))
 		(all ? end_postcopy : release_some)(a);
 	while (p->missing.n && !p->idle && !begins_program(a) && (room = room_to_ask(a, all)) &&
@@ -365,13 +402,25 @@ static void wake_range(const struct agent_postcopy *p, uint64_t start, uint64_t 
 	(void)ioctl(p->uffd, UFFDIO_WAKE, &range);
 }
 
+/* All new memory of a guest that spills comes this way. False: not even the page itself is there. */
+static bool put_zero_block(struct agent *a, uint64_t page, const struct missing_part *next)
+{
+	uint64_t end = MIN(roundup(page + 1, FORECAST_BLOCK), next ? next->start : UINT64_MAX);
+	struct uffdio_zeropage z = {.range = {page, end - page}};
+
+	return ioctl(a->postcopy->uffd, UFFDIO_ZEROPAGE, &z) == 0 || z.zeropage > 0;
+}
+
 static void on_fault(struct agent *a, uint64_t page)
 {
 	const struct missing_part *part = missing_from(&a->postcopy->missing, page);
 
 	if (part && part->start <= page) {
 		ask_for(a, part, page);
-	} else if (put_zero(a, page) < 0) { /* it is to fail again */
+		if (a->postcopy->spills)
+			ask_on(a, false);
+	} else if (!(a->postcopy->spills && put_zero_block(a, page, part)) &&
+		   put_zero(a, page) < 0) { /* it is to fail again */
 		wake_range(a->postcopy, page, page + IMAGE_PAGE);
 	}
 }
@@ -425,7 +474,7 @@ void postcopy_begin(struct agent *a)
 {
 	if (a->postcopy->uffd < 0)
 		return;
-	if (!a->postcopy->missing.n) {
+	if (!a->postcopy->missing.n && !a->postcopy->spills) {
 		(void)close(a->postcopy->uffd);
 		a->postcopy->uffd = -1;
 		return;
@@ -445,11 +494,26 @@ void postcopy_go_on(struct agent *a)
 		ask_on(a, false);
 }
 
+/* missing_of_home(), without a look at all parts as long as none has moved. */
+static bool find_awaited(const struct agent_postcopy *p, const struct postcopy_request *run, uint64_t start,
+			 uint64_t end, struct missing_part *ret)
+{
+	const struct missing_part *first = missing_from(&p->missing, run->guest);
+	struct missing near = {.v = (struct missing_part *)first};
+
+	if (!p->spills || p->moved)
+		return missing_of_home(&p->missing, start, end, ret);
+	while (first && first + near.n < p->missing.v + p->missing.n &&
+	       first[near.n].start < run->guest + run->pages * IMAGE_PAGE)
+		near.n++;
+	return missing_of_home(&near, start, end, ret);
+}
+
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct agent_postcopy *p = a->postcopy;
 	struct wire_postcopy_reply m;
-	struct wire_page_run run;
+	struct postcopy_request run;
 	struct missing_part part;
 	uint64_t until = 0, useful = 0;
 	int r = wire_postcopy_reply_decode(&m, body, n);
@@ -459,27 +523,33 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	run = request_at(p, 0);
 	buf_consume(&p->asked, sizeof(run));
-	if (speed_note(&p->speed, m.data.len, clock_mono_ns()))
+	if (!p->spills && speed_note(&p->speed, m.data.len, clock_mono_ns()))
 		agent_say_speed(a, p->speed.told_mib);
-	while (r == 0 && missing_of_home(&p->missing, m.at, m.at + m.data.len, &part)) {
+	while (r == 0 && find_awaited(p, &run, m.at, m.at + m.data.len, &part)) {
 		r = agent_install(p->uffd, p->track ? UFFDIO_COPY_MODE_WP : 0, part.start,
 				  m.data.data + (part.home - m.at), part.end - part.start);
 		if (r == 0) {
 			useful += part.end - part.start;
 			r = missing_cut(&p->missing, part.start, part.end);
+		} else if (r == -ENOMEM && p->spills) {
+			wake_range(p, IMAGE_PAGE, IMAGE_TASK_END);
+			return spill_bears_shortage(a) ? 0 : r;
 		} else if (agent_may_retry(r, &until)) {
 			postcopy_await_change(a); /* the part may lie elsewhere then */
 			r = 0;
 		}
 	}
+	if (p->spills)
+		spill_note_come(a, useful);
 	depth_note(&p->depth, a->link, useful, clock_mono_ns());
 	/* The rest is zero: who waits for it asks again, and gets that. */
-	while (r == 0 && missing_of_home(&p->missing, m.addr, m.end, &part)) {
+	while (r == 0 && find_awaited(p, &run, m.addr, m.end, &part)) {
 		r = missing_cut(&p->missing, part.start, part.end);
 		wake_range(p, part.start, part.end);
 	}
 	if (m.end < run.addr + run.pages * IMAGE_PAGE) /* somebody may wait for what did not come with it */
 		wake_range(p, IMAGE_PAGE, IMAGE_TASK_END);
+	p->moved &= !p->spills || requests_open(p);
 	if (r == 0)
 		ask_on(a, false);
 	return r;
@@ -490,14 +560,15 @@ static void wait_for_some(struct agent *a)
 {
 	take_news(a);
 	ask_on(a, true);
-	if (a->postcopy->uffd >= 0)
+	if (a->postcopy->spills ? requests_open(a->postcopy) > 0 : a->postcopy->uffd >= 0)
 		agent_await_page(a);
 }
 
 void postcopy_finish(struct agent *a)
 {
 	a->postcopy->idle = false;
-	while (a->postcopy->watch)
+	a->postcopy->foreseen = 0;
+	while (a->postcopy->spills ? requests_open(a->postcopy) > 0 : a->postcopy->watch != NULL)
 		wait_for_some(a);
 }
 
@@ -507,10 +578,16 @@ void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t 
 	uint64_t start = MIN(addr & ~(IMAGE_PAGE - 1), IMAGE_TASK_END), bytes = MIN(MAX(n, new_n), IMAGE_TASK_END);
 
 	postcopy_finish_release(a);
-	if (a->postcopy->watch &&
+	if (a->postcopy->watch && !a->postcopy->spills &&
 	    missing_add(&a->postcopy->remapped, start, start + roundup(MAX(bytes, 1), IMAGE_PAGE), start) < 0)
 		out_of_memory(a);
-	while (a->threads_n > 1 && postcopy_absent(a, addr, n)) {
+	if (a->threads_n > 1)
+		postcopy_fetch(a, addr, n);
+}
+
+void postcopy_fetch(struct agent *a, uint64_t addr, uint64_t n)
+{
+	while (postcopy_absent(a, addr, n)) {
 		const struct missing_part *part = missing_from(&a->postcopy->missing, addr);
 
 		ask_for(a, part, part->start > addr ? part->start : addr & ~(IMAGE_PAGE - 1));
@@ -531,8 +608,11 @@ void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
 		part = missing_from(&a->postcopy->missing, page);
 		if (part && part->start <= page)
 			ask_for(a, part, page);
-		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home))
+		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home)) {
+			if (!requests_open(a->postcopy)) /* other memory has been moved there */
+				ask_for(a, missing_from(&a->postcopy->missing, page), page);
 			wait_for_some(a);
+		}
 		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(-EAGAIN, &until))
 			postcopy_await_change(a);
 	}

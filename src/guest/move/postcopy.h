@@ -9,12 +9,17 @@
 #include "link/speed.h"
 #include "guest/core/agent.h"
 
+struct postcopy_request {
+	uint64_t addr, pages; /* by home's addresses */
+	uint64_t guest; /* where that was when it was asked for */
+};
+
 /* Memory of the guest that is still at home. */
 struct agent_postcopy {
 	int uffd; /* tells of its faults; -1: there is no such memory */
 	struct loop_watch *watch; /* NULL: the guest does not run yet, or has all */
 	struct missing missing;
-	struct buf asked; /* requests without an answer: struct wire_page_run each, by home's addresses */
+	struct buf asked; /* requests without an answer: struct postcopy_request each */
 	struct forecast forecast; /* what the guest will want */
 	struct speed speed;
 	struct depth depth;
@@ -27,6 +32,9 @@ struct agent_postcopy {
 	bool moved; /* some of it is not where home has it */
 	bool track; /* the kernel tells what was written since it came */
 	bool leaves; /* the guest is about to go home, where the rest is: only what it waits for comes */
+	/* Home's addresses are places in its store, nothing comes unless it is wanted, and it never ends: spill.c */
+	bool spills;
+	unsigned foreseen; /* then: so many more blocks may come that nobody waits for */
 	bool idle; /* a fault point: until `quiet`, only what is needed is asked for */
 	/* Of the guest that stands still here, when another host has its image but not all memory. */
 	struct image_maps left;
@@ -38,7 +46,11 @@ int postcopy_prepare(struct agent *a, struct err *e) _must_check_;
 void postcopy_begin(struct agent *a); /* the guest runs */
 void postcopy_go_on(struct agent *a); /* at each LINK_PING: what paused may go on */
 int postcopy_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* POSTCOPY_REPLY */
-/* Returns when all is here. */
+/* From now on the guest spills; no post-copy is under way. Takes over the descriptor. */
+int postcopy_spills(struct agent *a, int uffd) _must_check_;
+bool postcopy_before_fork(struct agent *a, bool shares); /* false: what the guest has spilled would not fit */
+void postcopy_after_fork(struct agent *a); /* in the agent of a child */
+/* Returns when all is here; for a guest that spills, when no page is on its way. */
 void postcopy_finish(struct agent *a);
 /* The same, if that takes no trip. For who relies on what is tracked, or on mappings being whole. */
 void postcopy_finish_release(struct agent *a);
@@ -47,6 +59,7 @@ void postcopy_finish_release(struct agent *a);
 bool postcopy_hold(struct agent *a);
 /* The same for one range, so that we can access it. */
 void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
+void postcopy_fetch(struct agent *a, uint64_t addr, uint64_t n); /* only what is missing of it */
 /* After postcopy_hold(): sets VMA_INTACT for the image. */
 void postcopy_mark_intact(const struct agent *a, struct image_maps *m);
 /* The guest is about to move the range by mremap(2). With several threads, all of it is here when this returns. */

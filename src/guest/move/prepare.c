@@ -11,6 +11,7 @@
 #include "guest/task/family.h"
 #include "fence.h"
 #include "postcopy.h"
+#include "spill.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -81,7 +82,7 @@ static pid_t clone_with_pid(pid_t wanted)
 static int make_child(struct agent *a, struct err *e)
 {
 	_cleanup_close_ int mine = -1;
-	int *const uffds[] = {&a->uffd, &a->postcopy->uffd};
+	int *const uffds[] = {&a->uffd, &a->postcopy->uffd, &a->spill->uffd};
 	uint64_t deadline = clock_mono_ns() + PREPARE_NS;
 	uid_t uid = fence_choose_uid();
 	int pair[2];

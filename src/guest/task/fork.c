@@ -132,7 +132,8 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	r = fork_lock_wait(g, req);
 	if (r != 0)
 		return r;
-	postcopy_finish(a); /* the child's copy is the kernel's */
+	if (!postcopy_before_fork(a, f.flags & CLONE_VM))
+		return answer_value(a, req->id, -ENOMEM);
 	f.slot = family_claim(a);
 	if (f.slot < 0)
 		return 0;
@@ -424,6 +425,7 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 	m->guest = child->pid;
 	m->route = a->family->slot;
 	__atomic_store_n(&m->agent, getpid(), __ATOMIC_RELEASE);
+	postcopy_after_fork(a);
 	r = forget_maker(a);
 	if (r == 0)
 		r = adopt_child(a, f, child, regs);

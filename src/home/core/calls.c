@@ -19,6 +19,7 @@
  */
 #include "calls.h"
 #include "buffers.h"
+#include "effects.h"
 #include "home/cache/cache.h"
 #include "home/loan/loans.h"
 #include "home/time/coarse_clock.h"
@@ -334,6 +335,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	unsigned reason = 0;
 	int r;
 
+	effects_after_call(d, ret);
 	if (call_is(&d->call.m) ==
 	    SYSC_IS_SIGACTION) /* for another thread's signal we may have asked while it was under way */
 		signals_forget_action(s, d->call.m.args[0]);

@@ -37,6 +37,7 @@
 #include "home/signal/jobctl.h"
 #include "home/task/threads.h"
 #include "home/memory/unmapped.h"
+#include "undo.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -374,6 +375,7 @@ bool deputy_obeys_end(struct shepherd *s)
 	}
 	if (!d)
 		return false;
+	undo_note_effect(s, EFFECT_SIGNAL, NULL);
 	t = &d->t;
 	if (t->stop != TRACEE_RUNNING)
 		r = tracee_unmask(t);

@@ -60,6 +60,7 @@ struct deputy {
 	struct tracee t;
 	struct image_thread *image; /* at the last departure; owned */
 	bool image_taken; /* image->regs are those of this departure */
+	uint64_t image_mask; /* its signal mask at the checkpoint, or when it went to disk */
 	enum deputy_state state;
 	struct user_regs_struct idle_regs;
 	struct loop_watch *signal_timer; /* while signals wait unseen: in DEPUTY_PARKED, or for a young process */
@@ -89,6 +90,7 @@ struct deputy {
 		struct loan_steps loan; /* in CALL_POSTED, and until the result is taken */
 		unsigned met; /* in CALL_POSTED and CALL_MADE: bits of enum call_event */
 		bool has_run; /* it has left the kernel at least once, and may have written into its buffers */
+		bool appends; /* it is a write whose result undo.c waits for */
 		/* In CALL_DONE: */
 		bool not_entered; /* a signal was first, the last time that it was to be made */
 		int64_t result;

@@ -26,6 +26,7 @@
 #include "home/step.h"
 #include "tty_notice.h"
 #include "home/task/preexec.h"
+#include "undo.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -59,6 +60,7 @@ struct ending {
 	enum fate fate;
 	unsigned reason; /* why it was lost */
 	char why[ERR_TEXT_MAX + 40];
+	bool by_host; /* it is lost with that, and nobody has looked for a checkpoint yet */
 	bool children_asked, channels_asked; /* they have had their one chance */
 };
 
@@ -96,6 +98,20 @@ void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
 	note_fate(s, FATE_LOST, reason, why);
 }
 
+void host_lost(struct shepherd *s, unsigned reason, const char *why)
+{
+	s->ending->by_host = s->ending->fate == FATE_NONE;
+	note_fate(s, FATE_LOST, reason, why);
+}
+
+const char *end_take_lost_host(struct shepherd *s)
+{
+	bool lost = s->ending->by_host && s->ending->fate == FATE_LOST;
+
+	s->ending->by_host = false;
+	return lost ? s->ending->why : NULL;
+}
+
 void deputy_kill(struct shepherd *s, unsigned reason, const char *why)
 {
 	note_fate(s, FATE_KILL, reason, why);
@@ -114,6 +130,7 @@ void process_executed(struct shepherd *s)
 /* Whoever learns of the end may lock, execute or unmount its files next. */
 static void close_copies(struct shepherd *s)
 {
+	undo_end(s);
 	loans_forget(s);
 	if (!preexec_any(s)) /* their shepherds inherit them */
 		leases_drop(s);

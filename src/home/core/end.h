@@ -11,7 +11,10 @@ bool deputy_ends(const struct shepherd *s); /* somebody else has ended the proce
 
 void deputy_lost(struct shepherd *s, const char *why) __attribute__((noreturn)); /* the guest is gone: SIGKILL */
 void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn)); /* not the link */
-/* The same, also in the midst of execve(2). */
+/* The same, but the process itself is intact: it goes back to its checkpoint, if that holds. */
+void host_lost(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
+const char *end_take_lost_host(struct shepherd *s); /* why, if that is its fate; only once */
+/* The same as deputy_lost_for(), also in the midst of execve(2). */
 void deputy_kill(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
 void process_ended(struct shepherd *s) __attribute__((noreturn));
 void process_executed(struct shepherd *s) __attribute__((noreturn)); /* another program runs at home, untraced */

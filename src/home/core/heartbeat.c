@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * LINK_PING and LINK_PONG: home's clocks go to the host, and the guest's figures come back.
- * Promise: a host that is silent for longer than the process's patience ends the process. Must not: wake a host often
+ * Promise: a host that is silent for longer than the process's patience is lost. Must not: wake a host often
  * whose guest only computes.
  *
  * LINK_PING goes each second. After ten that have changed nothing it goes every four seconds, until the guest makes a
@@ -22,6 +22,7 @@
 #include "home/step.h"
 #include "tty_notice.h"
 #include "home/memory/unmapped.h"
+#include "undo.h"
 
 #include <linux/ioprio.h>
 #include <stdio.h>
@@ -35,6 +36,7 @@
 #include "base/clock.h"
 #include "base/freezer.h"
 #include "base/log.h"
+#include "wire/reasons.h"
 
 #define BEAT_NS NSEC_PER_SEC
 #define FIRST_BEAT_NS (300 * NSEC_PER_MSEC) /* both daemons learn soon what its calls cost */
@@ -82,6 +84,13 @@ uint64_t heartbeat_patience_ns(const struct shepherd *s)
 								    : LINK_PATIENCE_NS;
 }
 
+uint64_t heartbeat_wait_ns(const struct shepherd *s)
+{
+	uint64_t patience_ns = heartbeat_patience_ns(s);
+
+	return undo_holds(s) ? rollback_wait_ns(patience_ns, s->undo->taken_ns, s->heard_ns) : patience_ns;
+}
+
 int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version)
 {
 	struct wire_link_patience m = {.seconds = s->heartbeat->patience};
@@ -124,7 +133,7 @@ void heartbeat_blame_home(struct shepherd *s)
 		       slept > s->heartbeat->stood_ns ? "this machine has slept"
 						      : "this machine or a disk of it has stood still",
 		       clock_words(words, heartbeat_patience_ns(s)));
-	deputy_lost(s, text);
+	host_lost(s, REASON_LINK_LOST, text);
 }
 
 void heartbeat_give_up(struct shepherd *s)
@@ -133,8 +142,8 @@ void heartbeat_give_up(struct shepherd *s)
 
 	heartbeat_blame_home(s);
 	(void)snprintf(text, sizeof(text), "nothing was heard from the host for %s",
-		       clock_words(words, heartbeat_patience_ns(s)));
-	deputy_lost(s, text);
+		       clock_words(words, heartbeat_wait_ns(s)));
+	host_lost(s, REASON_LINK_LOST, text);
 }
 
 /* The daemon takes its rates from two reports, so the same figures once more tell it that the process rests. */
@@ -157,7 +166,7 @@ static void tell_silence(struct shepherd *s)
 		s->heartbeat->told_silence = silent;
 	if (ns > OWNER_NS && !s->heartbeat->told_owner) {
 		s->heartbeat->told_owner = true;
-		tty_notice_silent(s, ns, heartbeat_patience_ns(s));
+		tty_notice_silent(s, ns, heartbeat_wait_ns(s));
 	}
 }
 
@@ -248,6 +257,8 @@ static void send_ping(void *arg);
 
 static void beat_after(struct shepherd *s, uint64_t ns)
 {
+	if (shepherd_on_disk(s))
+		return;
 	loop_remove(s->heartbeat->timer);
 	s->heartbeat->due_ns = clock_mono_ns() + ns;
 	s->heartbeat->timer = loop_add_timer(s->loop, s->heartbeat->due_ns, send_ping, s);
@@ -285,7 +296,7 @@ static void send_ping(void *arg)
 	s->heartbeat->calls = s->calls;
 	s->heartbeat->sent_ns = now;
 	note_standstill(s, now);
-	if (now > s->heard_ns + heartbeat_patience_ns(s))
+	if (now > s->heard_ns + heartbeat_wait_ns(s))
 		heartbeat_give_up(s);
 	tell_silence(s);
 	if (!s->heartbeat->search)
@@ -354,6 +365,16 @@ void heartbeat_forget(struct shepherd *s)
 		(void)close(s->heartbeat->clock_fd);
 	*s->heartbeat = (struct heartbeat){
 	    .patience = s->heartbeat->patience, .treat = s->heartbeat->treat, .io_priority = s->heartbeat->io_priority};
+}
+
+void heartbeat_end(struct shepherd *s)
+{
+	if (s->heartbeat->told_silence)
+		(void)!shepherd_say_silence(s, 0);
+	loop_remove(s->heartbeat->timer);
+	loop_remove(s->heartbeat->search);
+	loop_remove(s->heartbeat->clock);
+	heartbeat_forget(s);
 }
 
 /* A deputy whose control group is frozen takes no step, so a call or a move waits for the thaw. The host of a running

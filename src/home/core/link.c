@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The shepherd's end of the link to the present host.
- * Promise: a link that is lost or silent ends the process, with a sentence in the log. Must not: know what a message
+ * Promise: a link that is lost or silent ends the guest, with a sentence in the log. Must not: know what a message
  * means.
  */
 #include "link.h"
@@ -28,8 +28,10 @@ static void lose_link(struct shepherd *s, const struct err *e) __attribute__((no
 static void lose_link(struct shepherd *s, const struct err *e)
 {
 	log_info("the link of process %d to %s: %s", s->pid, s->host, e->text);
+	if (shepherd_on_disk(s))
+		deputy_lost_for(s, REASON_INTERNAL, e->text);
 	heartbeat_blame_home(s);
-	deputy_lost(s, "the machine was switched off or cut off, or Godwit was killed there");
+	host_lost(s, REASON_LINK_LOST, "the machine was switched off or cut off, or Godwit was killed there");
 }
 
 /* The host does not answer yet. Whoever ends the process meanwhile need not wait for it. */
@@ -37,7 +39,7 @@ static void be_patient(struct shepherd *s, const struct link *link, int r, uint6
 {
 	heartbeat_awaits_host(s, since_ns);
 	exclusive_shm_attend(s);
-	if (r == -ETIMEDOUT && clock_mono_ns() - since_ns <= heartbeat_patience_ns(s) && !deputy_ends(s) &&
+	if (r == -ETIMEDOUT && clock_mono_ns() - since_ns <= heartbeat_wait_ns(s) && !deputy_ends(s) &&
 	    !deputy_obeys_end(s))
 		return;
 	if (link == s->postcopy->from)

@@ -10,12 +10,12 @@
  * (move/comehome.c), or goes on to another host (move/relay.c). A program that the guest executes begins at home,
  * without an image (task/exec.c). Each event of the deputy is a stop that only this program sees. Must not: drop the
  * deputy's memory before STARTED; let the deputy run with registers that are not its own; keep a process whose link is
- * lost.
+ * lost, unless it goes back to a checkpoint (checkpoint/rollback.c).
  */
 #ifndef GODWIT_HOME_SHEPHERD_H
 #define GODWIT_HOME_SHEPHERD_H
 
-#include <sys/stat.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/stat.h>
 #include "base/loop.h"
@@ -27,7 +27,6 @@
 #include "link/link.h"
 #include "syscalls/syscalls.h"
 #include "wire/hello.h"
-#include "syscalls/syscalls.h"
 
 /* Decides what the host may send: messages.c
  *
@@ -61,6 +60,7 @@ struct shepherd {
 
 	pid_t pid;
 	uint64_t start_time;
+	unsigned options; /* enum run_option */
 	struct deputy **threads; /* [0] is the main thread; none while the process is at home and free */
 	size_t threads_n;
 	struct deputy *stopped; /* has done so while it was waited for, and is to be looked at next; or NULL */
@@ -102,6 +102,7 @@ struct shepherd {
 	struct alone *alone;
 	struct birth *birth;
 	struct cache *cache;
+	struct checkpoints *checkpoints;
 	struct coarse *coarse;
 	struct ending *ending;
 	struct heartbeat *heartbeat;
@@ -125,6 +126,9 @@ struct shepherd {
 	struct per_cpu *per_cpu;
 	struct twins *twins;
 	struct owners *owners;
+	struct spill *spill;
+	char directory[256]; /* for checkpoints and spilled pages */
+	struct undo *undo;
 	struct unmapped *unmapped;
 	struct wish *wish; /* to come home: step.h */
 };
@@ -132,6 +136,12 @@ struct shepherd {
 static inline bool shepherd_moves(const struct shepherd *s)
 {
 	return s->state == SHEPHERD_MOVES;
+}
+
+/* Then s->link leads to the file with its image: checkpoint/disk.c. */
+static inline bool shepherd_on_disk(const struct shepherd *s)
+{
+	return strcmp(s->host, HOST_DISK) == 0;
 }
 
 static inline enum sysc_meaning call_is(const struct wire_call *m)

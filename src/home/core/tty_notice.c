@@ -6,6 +6,7 @@
  */
 #include "tty_notice.h"
 #include "timed_write.h"
+#include "undo.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -87,10 +88,10 @@ void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t pa
 	tty_notice_owner(
 	    s->pid,
 	    "%s, where %s (process %d) computes, has been silent for %s. Godwit waits %s in all; then the process "
-	    "is lost. Check that machine and the network. If it is gone for good, `sudo godwit node forget %s` "
+	    "%s. Check that machine and the network. If it is gone for good, `sudo godwit node forget %s` "
 	    "ends the wait.",
 	    s->host, s->facts.comm, s->pid, clock_words(silent, silent_ns), clock_words(patience, patience_ns),
-	    s->host);
+	    undo_holds(s) ? "goes back to its checkpoint" : "is lost", s->host);
 }
 
 void tty_notice_heard_again(const struct shepherd *s)

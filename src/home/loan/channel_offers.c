@@ -7,6 +7,7 @@
  */
 #include "channel.h"
 #include "direct.h"
+#include "home/core/undo.h"
 #include "peers.h"
 
 #include <errno.h>
@@ -395,6 +396,8 @@ static bool is_time(const struct deputy *d)
 
 	if (!all || !all->due || clock_mono_ns() < all->survey_ns || d->s->children || shepherd_moves(d->s) ||
 	    !loans_are_allowed(d->s))
+		return false;
+	if (undo_holds(d->s)) /* home has to see the first byte, which is an effect */
 		return false;
 	for (size_t i = 0; i < d->s->threads_n; i++) {
 		if (d->s->threads[i]->part.bytes) /* the host would make all of that write again */

@@ -2,6 +2,7 @@
 /* Calls that the host has answered and the deputy has yet to make; see deferred.h. */
 #include "deferred.h"
 #include "home/core/deputy.h"
+#include "home/core/effects.h"
 #include "lent.h"
 
 #include <errno.h>
@@ -14,6 +15,7 @@ int deferred_add(struct shepherd *s, struct owed_call call)
 
 	if (!v)
 		return -ENOMEM;
+	effects_of_deferred(s, call.nr, (const uint64_t[6]){(uint64_t)call.fd, call.more[0], call.more[1]});
 	s->loans->owed = v;
 	v[s->loans->owed_n++] = call;
 	return 0;

@@ -13,6 +13,7 @@
  */
 #include "direct_table.h"
 #include "home/core/deputy.h"
+#include "home/core/undo.h"
 #include "lent.h"
 #include "late_errors.h"
 #include "deferred.h"
@@ -166,6 +167,8 @@ static int send_offer(struct deputy *d, struct direct_file *f, struct loan_tags 
 		return 0;
 	}
 	f->own = -1;
+	if ((f->flags & O_ACCMODE) != O_RDONLY || f->kind == DIRECT_TEMPORARY)
+		undo_note_effect(d->s, EFFECT_DIRECT, NULL);
 	loan_set(t, LOAN_TAG_SHARING, f->kind);
 	loan_set(t, LOAN_TAG_UID, getuid());
 	loan_set(t, LOAN_TAG_FLAGS, (uint32_t)f->flags);
@@ -450,6 +453,7 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 	struct stat st;
 	int r = 0;
 
+	undo_note_seek(s, f->loan.fds[0]);
 	if (f->kind == DIRECT_TEMPORARY) {
 		if (t->data[LOAN_TAG_STAT].len != sizeof(st))
 			return -EPROTO;

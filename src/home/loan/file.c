@@ -12,6 +12,7 @@
 #include "home/core/link.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
+#include "home/core/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -237,12 +238,13 @@ int files_offer(struct deputy *d, int64_t ret)
 }
 
 /* The position belongs to what is open, not to the descriptor: ours for the same has it too. */
-int lent_set_position(const struct shepherd *s, int fd, uint64_t position)
+int lent_set_position(struct shepherd *s, int fd, uint64_t position)
 {
 	_cleanup_close_ int same = proc_copy_fd(s->pid, fd);
 
 	if (same < 0)
 		return same;
+	undo_note_seek(s, fd);
 	return lseek(same, (off_t)position, SEEK_SET) < 0 ? -errno : 0;
 }
 

@@ -9,6 +9,7 @@
 #include "late_errors.h"
 #include "home/core/deputy.h"
 #include "far_writes.h"
+#include "home/core/undo.h"
 #include "home/orders.h"
 #include "home/core/tty_notice.h"
 
@@ -88,6 +89,7 @@ void late_errors_note(struct shepherd *s, int fd, int error)
 {
 	struct late_error **at = find(s, fd);
 
+	undo_note_effect(s, EFFECT_WRITE_FAILED, NULL);
 	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, fd, strerror(-error));
 	if (*at)
 		return;

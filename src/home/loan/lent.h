@@ -108,7 +108,7 @@ void files_forget(struct shepherd *s);
 void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up, and frees it */
 void lent_tag_inode(struct loan_tags *t, const struct stat *st); /* so that the host may cache its content */
-int lent_set_position(const struct shepherd *s, int fd, uint64_t position) _must_check_;
+int lent_set_position(struct shepherd *s, int fd, uint64_t position) _must_check_;
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 bool lent_is_plain(const struct shepherd *s, int fd); /* as file_system_is_plain(), without touching the file */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);

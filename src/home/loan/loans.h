@@ -41,6 +41,12 @@ bool loans_are_awaited(const struct shepherd *s);
 bool loans_hold_end(const struct shepherd *s); /* may the guest still write what others can read? */
 void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ended, or its term has */
 
+/* For a checkpoint: does no other process use the position of that file? Those that only wait count as long as
+ * loans_sharers_sleep(). Without may_search, only what is known counts. */
+bool loans_position_is_own(struct shepherd *s, int fd, bool may_search);
+bool loans_sharers_sleep(struct shepherd *s);
+void loans_forget_sharers(struct shepherd *s); /* the next checkpoint begins */
+
 /* Is something unread that it has sent by an open Unix socket, while descriptors wait in some socket of the node? */
 bool loans_may_have_sent(const struct shepherd *s);
 bool loans_call_passes(const struct deputy *d); /* may its call send descriptors in a message? */

@@ -11,7 +11,9 @@
 #include "lent.h"
 #include "home/core/calls.h"
 #include "direct.h"
+#include "home/core/effects.h"
 #include "home/core/link.h"
+#include "home/core/undo.h"
 #include "home/orders.h"
 #include "home/task/threads.h"
 
@@ -140,6 +142,8 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 	c->own = lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
 	if (c->own < 0 || !suits_call(s, c, fd, &st) || !find_place(c, (uint64_t)st.st_size))
 		return refuse_call(s, c->m.seq, false);
+	if (!c->is.at)
+		undo_note_seek(s, fd);
 	if (c->is.reads)
 		return c->bytes ? 0 : finish_call(s, c, 0);
 	r = file_is_in_memory(c->own) ? writes_make_pages(s, fd, c->at, c->bytes) : 0;
@@ -225,9 +229,11 @@ int long_part(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	if (!c->is.writes || m.content.len > c->bytes - c->done)
 		return -EPROTO;
+	effects_before_write(s, (int)c->m.args[0], (int64_t)(c->at + c->done));
 	r = m.content.len ? direct_put(c->own, m.content.data, m.content.len, c->at + c->done) : -EFAULT;
 	if (r < 0)
 		return fail_call(s, c, r);
+	effects_after_write(s, (int)c->m.args[0], (int64_t)(c->at + c->done), m.content.len);
 	c->done += m.content.len;
 	return c->done == c->bytes ? finish_call(s, c, (int64_t)c->done) : ask_ahead(s, c);
 }

@@ -9,6 +9,7 @@
  * container.
  */
 #include "sharers.h"
+#include "direct.h"
 #include "home/core/deputy.h"
 #include "lent.h"
 
@@ -266,7 +267,7 @@ static bool is_sharer(struct search *x, pid_t pid)
 {
 	bool has;
 
-	if (pid <= 0 || pid == getpid() || (x->q.duplicates && pid == x->s->pid))
+	if (pid <= 0 || pid == getpid() || pid == x->q.excused || (x->q.duplicates && pid == x->s->pid))
 		return false;
 	has = process_has_it(x, pid);
 	if (has && !goes_on(x, 0))
@@ -364,4 +365,33 @@ enum sharers_answer sharers_find(struct shepherd *s, struct sharers_question q)
 enum sharers_answer sharers_mark(struct shepherd *s, struct sharers_end *v, size_t n, struct waiters *but)
 {
 	return search_node(s, (struct search){s, {.duplicates = true, .but = but}, v, n});
+}
+
+/* `godwit run --retry` keeps the files of its command, and touches them only when that has ended. */
+static pid_t attending_parent(pid_t pid)
+{
+	struct proc_stat st;
+
+	return proc_read_stat(pid, &st) == 0 && proc_read_stat(st.ppid, &st) == 0 && !strcmp(st.comm, "godwit") ? st.pid
+														: 0;
+}
+
+void loans_forget_sharers(struct shepherd *s)
+{
+	s->loans->sharers.waiters = idle_ancestors_find(attending_parent(s->pid) ?: s->pid);
+}
+
+bool loans_position_is_own(struct shepherd *s, int fd, bool may_search)
+{
+	struct sharers_question q = {fd, .duplicates = true, .but = &s->loans->sharers.waiters, .urgent = true};
+
+	if (direct_is_own(s, fd))
+		return true;
+	q.excused = may_search ? attending_parent(s->pid) : 0;
+	return may_search && sharers_find(s, q) == SHARERS_NONE;
+}
+
+bool loans_sharers_sleep(struct shepherd *s)
+{
+	return idle_ancestors_sleep(&s->loans->sharers.waiters);
 }

@@ -13,6 +13,7 @@ struct sharers {
 	enum { CROWD_SMALL, CROWD_LARGE, CROWD_TOO_LARGE } crowd; /* the descriptors of this node, as far as is known */
 	uint64_t look_ns; /* by then the last search is paid for */
 	pid_t last; /* whom that has found; 0: nobody */
+	struct waiters waiters; /* that share positions of the checkpoint */
 	bool passed; /* the guest has sent descriptors while it was away, which may not have been received yet */
 };
 
@@ -22,6 +23,7 @@ struct sharers_question {
 	bool duplicates; /* nor do the process's own */
 	int *copy; /* nor does one of these, whose number it gets in place of -1; may be NULL */
 	struct waiters *but; /* nor those of these; may be NULL */
+	pid_t excused; /* nor those of this process; may be 0 */
 	bool urgent; /* worth a whole search at once */
 };
 

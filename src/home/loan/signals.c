@@ -15,6 +15,7 @@
  *         it unblocks them before the next call, or we stop it and do so
  */
 #include "signals.h"
+#include "home/core/undo.h"
 #include "lent.h"
 #include "home/signal/actions.h"
 #include "home/core/buffers.h"
@@ -266,6 +267,7 @@ static int take_actions(struct deputy *d, struct wire_bytes actions, uint64_t le
 	struct loan_action x;
 	int r = stop_deputy(d);
 
+	undo_note_effect(d->s, EFFECT_CALL, sysc_name(SYS_rt_sigaction));
 	for (size_t at = 0; r == 0 && at < actions.len; at += sizeof(x)) {
 		memcpy(&x, actions.data + at, sizeof(x));
 		r = bit_of(x.signo) & lent

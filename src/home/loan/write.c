@@ -9,6 +9,7 @@
  */
 #include "lent.h"
 #include "channel.h"
+#include "home/core/effects.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"
@@ -259,6 +260,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_write m;
 	struct shepherd_file *f;
 	int r = writes_close_first(s);
+	int64_t at;
 
 	if (r < 0)
 		return r;
@@ -268,12 +270,16 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	s->bytes_in += m.content.len;
 	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
 		return 0;
+	at = m.placed ? (int64_t)m.at : AT_POSITION;
 	r = f->in_memory ? make_pages(s, f, &m) : 0;
 	if (r > 0) /* what the host has answered must be written; further writes are the deputy's, and fail */
 		r = take_back(s, f, 0);
 	if (r < 0)
 		return r;
+	effects_before_write(s, f->loan.fd, at);
 	r = write_all(f->own, &m);
+	if (r == 0)
+		effects_after_write(s, f->loan.fd, at, m.content.len);
 	f->bytes += m.content.len + (m.placed ? DIRECT_JUMP : 0);
 	lent_note_used(s, f->loan.fd, m.content.len);
 	if (r < 0)
@@ -289,5 +295,6 @@ int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t p
 	if (f->loan.kind == LOAN_READ)
 		return -EPROTO;
 	f->bytes += DIRECT_JUMP;
+	undo_note_seek(s, f->loan.fd);
 	return f->own < 0 || lseek(f->own, (off_t)position, SEEK_SET) >= 0 ? 0 : take_back(s, f, -errno);
 }

@@ -11,6 +11,7 @@
 #include "unmapped.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
+#include "home/core/undo.h"
 #include "home/dispatch.h"
 #include "leases.h"
 #include "home/core/link.h"
@@ -60,7 +61,7 @@ void unmapped_forget_maker(struct shepherd *s)
 /* Children have the process's mappings, or get pages by its list; and on the way home the deputy is being rebuilt. */
 static bool may_drop(const struct shepherd *s)
 {
-	return s->link && s->state == SHEPHERD_RUNS && !s->children && !s->lent && !s->shares &&
+	return s->link && !shepherd_on_disk(s) && s->state == SHEPHERD_RUNS && !s->children && !s->lent && !s->shares &&
 	       s->precopy->state == PRECOPY_NONE && !s->precopy->kept;
 }
 
@@ -140,6 +141,7 @@ int unmapped_drop(struct deputy *d)
 	while (r == 0 && (more = find_stale(s, v.end, &v)) && (n++ < SLICE_LEAST || clock_mono_ns() < until)) {
 		int64_t ret;
 
+		undo_note_effect(s, EFFECT_UNMAP, NULL);
 		r = tracee_syscall(&d->t, &ret, SYS_munmap, v.start, v.end - v.start, 0, 0, 0, 0);
 		if (r == 0 && ret == 0)
 			r = maps_remove(&s->maps, v.start, v.end);

@@ -6,6 +6,8 @@
  * home for.
  */
 #include "comehome.h"
+#include "spill.h"
+#include "home/core/undo.h"
 #include "home/loan/loans.h"
 #include "home/messages.h"
 #include "home/task/follow.h"
@@ -75,11 +77,13 @@ static int use_pause(struct shepherd *s, struct builder *b, struct err *e)
 }
 
 /* Receives the image into the deputy. What it leaves to later is noted. */
-static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct err *e)
+static int receive_image(struct shepherd *s, struct builder *b, struct buf *later, struct missing *spilled,
+			 struct err *e)
 {
 	for (uint64_t looked = 0;;) {
 		struct wire_header h;
 		const uint8_t *body;
+		bool laid_out;
 		int r = b->laid_out || looked == count_stops(s) ? 0 : look_at_deputy(s, b, e);
 
 		if (r == 0)
@@ -93,12 +97,17 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 			shepherd_refuse(s, &h, r);
 		if (r > 0)
 			continue;
-		if (h.type == WIRE_IMAGE_LATER) { /* it was to go on to another host */
-			if (postcopy_note(later, body, h.length) < 0)
+		if (h.type == WIRE_IMAGE_SPILLED ||
+		    h.type == WIRE_IMAGE_LATER) { /* the latter: it was to go on to another host */
+			if ((h.type == WIRE_IMAGE_LATER ? postcopy_note(later, body, h.length)
+							: missing_add_spilled(spilled, body, h.length)) < 0)
 				return err_reason(e, REASON_PROTOCOL, -EPROTO, "the image is malformed");
 			continue;
 		}
+		laid_out = b->laid_out;
 		r = builder_frame(b, &h, body, e);
+		if (b->laid_out != laid_out)
+			undo_look_at_mappings(s);
 		if (r != 0)
 			return r < 0 ? r : 0;
 	}
@@ -106,11 +115,14 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 
 static int rebuild_memory(struct shepherd *s, struct builder *b, struct err *e)
 {
+	_cleanup_(missing_release) struct missing spilled = {0};
 	struct buf later;
 	int r;
 
 	buf_init(&later, 0);
-	r = receive_image(s, b, &later, e);
+	r = receive_image(s, b, &later, &spilled, e);
+	if (r == 0)
+		r = spill_bring_home(s, &spilled, e);
 	if (r == 0)
 		r = postcopy_fetch(s, &later, e);
 	buf_release(&later);
@@ -132,32 +144,6 @@ void shepherd_drain_image(struct shepherd *s)
 	} while (h.type != WIRE_IMAGE_END);
 }
 
-/* Queued anew, with everything that its siginfo says: only the thread itself may do that (a sender's si_code may not
- * be forged by others, rt_tgsigqueueinfo(2)). It stays blocked until the process goes on. */
-static int queue_anew(struct deputy *d, const siginfo_t *info, bool without_handler)
-{
-	static const struct sigframe_action none;
-	uint64_t sig = (uint64_t)info->si_signo;
-	int64_t at = 0, v = 0;
-	int r = tracee_syscall(&d->t, &at, SYS_mmap, 0, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
-			       ~0ULL, 0);
-
-	if (r == 0 && without_handler)
-		r = tracee_write(&d->t, (uint64_t)at, &none, sizeof(none));
-	if (r == 0 && without_handler)
-		r = tracee_syscall(&d->t, &v, SYS_rt_sigaction, sig, (uint64_t)at, 0, sizeof(uint64_t), 0, 0);
-	if (r == 0)
-		r = tracee_write(&d->t, (uint64_t)at, info, sizeof(*info));
-	if (r == 0)
-		r = tracee_syscall(&d->t, &v, SYS_rt_tgsigqueueinfo, (uint64_t)d->s->pid, (uint64_t)d->t.pid, sig,
-				   (uint64_t)at, 0, 0);
-	if (r == 0 && v < 0)
-		r = (int)v;
-	if (r == 0)
-		r = tracee_syscall(&d->t, &v, SYS_munmap, (uint64_t)at, IMAGE_PAGE, 0, 0, 0, 0);
-	return r;
-}
-
 /* What has no handler that could begin at once. */
 static int requeue_signal(struct deputy *d, struct err *e)
 {
@@ -165,7 +151,7 @@ static int requeue_signal(struct deputy *d, struct err *e)
 
 	if (!d->signal || d->signal == SIGNAL_QUEUED)
 		return 0;
-	r = queue_anew(d, &d->held, false);
+	r = signals_queue_anew(d, &d->held, false);
 	if (r == 0)
 		d->signal = SIGNAL_QUEUED;
 	return r < 0 ? err_set(e, r, "signal %d cannot be queued again: %s", d->held.si_signo, strerror(-r)) : 0;
@@ -207,7 +193,7 @@ static int requeue_passed_on(struct deputy *d, struct err *e)
 			continue;
 		r = take_waiting(d, sig, &waiting);
 		if (r > 0)
-			r = queue_anew(d, signals_is_ours(&waiting) ? sent : &waiting, false);
+			r = signals_queue_anew(d, signals_is_ours(&waiting) ? sent : &waiting, false);
 		sent->si_signo = 0;
 	}
 	return r < 0 ? err_set(e, r, "a signal cannot be queued again: %s", strerror(-r)) : 0;
@@ -227,7 +213,7 @@ static int fault_for_stack(struct deputy *d, struct err *e)
 	r = inspect_signals(d->t.pid, &d->s->facts);
 	last = d->no_stack == SIGSEGV || !(d->s->facts.sig_caught & bit) || (d->t.saved_mask & bit);
 	if (r == 0)
-		r = queue_anew(d, &info, last);
+		r = signals_queue_anew(d, &info, last);
 	if (r < 0)
 		return err_set(e, r, "SIGSEGV cannot be queued: %s", strerror(-r));
 	if (last)
@@ -266,8 +252,10 @@ static int make_thread_whole(struct deputy *d, struct builder *b, struct err *e)
 
 static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 {
-	int r = tracee_mask_all(main_tracee(s));
+	int r = spill_refuse_home(s, e);
 
+	if (r == 0)
+		r = tracee_mask_all(main_tracee(s));
 	if (r == 0)
 		r = builder_init_deputy(b, main_tracee(s), &s->maps);
 	b->keeps = !s->guarded; /* whose guards would stay, too */
@@ -316,6 +304,8 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	/* Only now: a deputy that becomes idle may have a signal for the guest. */
 	if (deputy_make(s, &again) < 0)
 		deputy_lost(s, again.text);
+	if (b->complete) /* its threads have got what only the image has */
+		undo_note_effect(s, EFFECT_UNMAP, NULL);
 	precopy_forget(s);
 	mappings_forget(s);
 	s->postcopy->changed |= s->postcopy->held;
@@ -377,6 +367,11 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 		retry_after_thaw(s);
 		return;
 	}
+	if (spill_refuse_home(s, &e) < 0) {
+		shepherd_say_moved(s, &e, 0);
+		retry_later(s, &e);
+		return;
+	}
 	s->postcopy->held = postcopy_hold(s);
 	if (!mappings_are_known(s)) /* better now than in the freeze */
 		(void)mappings_now(s, NULL);
@@ -415,6 +410,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 		free(b);
 		return;
 	}
+	undo_end(s);
 	procfs_come_home(s);
 	if (loans_prepare_deputy(s->threads[0]) < 0)
 		deputy_lost(s, "the process cannot close a file");

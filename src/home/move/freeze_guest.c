@@ -5,6 +5,7 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
+#include "home/core/undo.h"
 #include "home/loan/loans.h"
 #include "home/messages.h"
 #include "room.h"
@@ -92,6 +93,10 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	/* Calls that are still on their way are answered by call_refuse(). */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
+	if (shepherd_on_disk(s))
+		link_replay(s->link);
+	if (r == 0 && shepherd_on_disk(s))
+		r = undo_set_masks(s, 0);
 	if (r == 0)
 		return 0;
 	if (e && !e->code)

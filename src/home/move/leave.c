@@ -11,6 +11,7 @@
  * call was served.
  */
 #include "leave.h"
+#include "home/core/undo.h"
 #include "home/loan/loans.h"
 #include "home/memory/exclusive_shm.h"
 #include "home/time/coarse_clock.h"
@@ -451,7 +452,7 @@ static int know_frozen(struct shepherd *s, struct err *e)
 	return r > 0 ? err_reason(e, REASON_BUSY, -EAGAIN, "process %d begins one program after the other", s->pid) : r;
 }
 
-static int leave_frozen(struct shepherd *s, struct link *link, struct err *e)
+static int send_frozen(struct shepherd *s, struct link *link, struct err *e)
 {
 	int r = know_frozen(s, e);
 
@@ -468,11 +469,20 @@ static int leave_frozen(struct shepherd *s, struct link *link, struct err *e)
 		r = send_process(s, link, e);
 	if (r == 0 && tracee_end_is_held(main_tracee(s))) /* it still has its memory, so no step has failed */
 		r = err_set(e, -ESRCH, "it has been killed");
-	if (r == 0)
-		r = shepherd_start_guest(s, link, e);
-	if (r == 0 && fault_point(FAULT_SHEP_STARTED) < 0)
-		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-started");
 	return r;
+}
+
+/* Its image is elsewhere, and `link` leads there. */
+static void become_deputy(struct shepherd *s, struct link *link, struct err *e)
+{
+	s->link = link;
+	for (size_t i = 0; i < s->threads_n; i++)
+		restart_leave(s->threads[i]);
+	heartbeat_wait_for_thaws(s);
+	if (deputy_make(s, e) < 0)
+		deputy_lost(s, e->text);
+	for (size_t i = 0; i < s->threads_n; i++)
+		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
 }
 
 void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order)
@@ -559,34 +569,63 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	link_be_impatient(link, true); /* a target that falls silent must not hold a frozen process */
 	r = freeze_process(s, e);
 	if (r == 0)
-		r = leave_frozen(s, link, e);
+		r = send_frozen(s, link, e);
+	if (r == 0)
+		r = shepherd_start_guest(s, link, e);
+	if (r == 0 && fault_point(FAULT_SHEP_STARTED) < 0)
+		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-started");
 	if (r < 0) {
 		freeze_give_back(s);
 		postcopy_forget(s);
 		return r;
 	}
-	s->link = take_ptr(link);
 	shepherd_note_host(s, order);
-	for (size_t i = 0; i < s->threads_n; i++)
-		restart_leave(s->threads[i]);
-	heartbeat_wait_for_thaws(s);
-	r = deputy_make(s, e);
-	if (r < 0)
-		deputy_lost(s, e->text);
-	for (size_t i = 0; i < s->threads_n; i++)
-		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
+	become_deputy(s, take_ptr(link), e);
 	if (s->postcopy->kept) /* to read them anew would keep its pages from the guest; postcopy_done() ends that */
 		mappings_assume(s, &s->maps);
 	shepherd_watch_link(s);
 	return 0;
 }
 
+int shepherd_may_leave(struct shepherd *s, bool dry_run, struct err *e)
+{
+	int r = inspect_to_leave(s, dry_run, e);
+
+	return r < 0 ? r : refuse_if_confined(s, e);
+}
+
+int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *e)
+{
+	int r = take_shared_files(s, e);
+
+	s->version = LINK_NEWEST;
+	s->postcopy->wanted = false;
+	if (r == 0)
+		r = refuse_if_watched(s, e);
+	if (r < 0)
+		return r;
+	r = freeze_process(s, e);
+	if (r == 0)
+		r = send_frozen(s, *file, e);
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
+		r = tracee_mask_all(&s->threads[i]->t);
+	if (r < 0) {
+		freeze_give_back(s);
+		return r;
+	}
+	undo_note_masks(s);
+	link_replay(*file);
+	(void)strcpy(s->host, HOST_DISK);
+	s->rss = s->facts.dirty_bytes;
+	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
+	become_deputy(s, take_ptr(*file), e);
+	return 0;
+}
+
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
-	int r = inspect_to_leave(s, order->dry_run, e);
+	int r = shepherd_may_leave(s, order->dry_run, e);
 
-	if (r == 0)
-		r = refuse_if_confined(s, e);
 	if (r < 0)
 		return r;
 	if (order->dry_run)

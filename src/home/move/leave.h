@@ -7,6 +7,9 @@
 
 /* 0, or the process goes on at home and e says why. */
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
+int shepherd_may_leave(struct shepherd *s, bool dry_run, struct err *e) _must_check_; /* fills s->facts */
+/* After that: as shepherd_leave_home(), into a link of link_new_file(), which it takes on success. */
+int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
 		       enum link_version *ret_version, struct err *e) _must_check_;
 /* The host is too old for what the process has. what: as "has locked memory". Returns the error. */

@@ -10,6 +10,7 @@
  * The present host answers FREEZE_SOON in any case, also if the move is given up meanwhile.
  */
 #include "next_host.h"
+#include "spill.h"
 #include "leave.h"
 #include "home/core/link.h"
 
@@ -69,6 +70,12 @@ void next_host_drop(struct shepherd *s)
 	end_wait(n);
 	link_free(n->link);
 	*n = (struct next_host){.answer = n->answer};
+}
+
+void next_host_drop_all(struct shepherd *s)
+{
+	next_host_drop(s);
+	s->next_host->answer = ANSWER_NONE;
 }
 
 static void note_failure(struct next_host *n, int r)
@@ -184,7 +191,7 @@ int next_host_link(struct shepherd *s, const struct wire_helper_move *order, str
 		return r;
 	n->mig = order->mig;
 	/* A guest that runs on may come by something that version 0.1.0 cannot have. */
-	if (s->version < LINK_LASTING || n->version < LINK_LASTING)
+	if (s->version < LINK_LASTING || n->version < LINK_LASTING || shepherd_on_disk(s) || spill_is_on(s))
 		return take_link(s, ret, ret_version, e);
 	return begin_layout(s, e);
 }

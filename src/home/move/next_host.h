@@ -14,6 +14,7 @@ int next_host_link(struct shepherd *s, const struct wire_helper_move *order, str
 bool next_host_is_awaited(const struct shepherd *s);
 uint64_t next_host_order(const struct shepherd *s); /* the id of its move; 0: there is no next host */
 void next_host_drop(struct shepherd *s);
+void next_host_drop_all(struct shepherd *s); /* the present host will not answer either */
 
 /* A message of the present host. 1: it was part of the answer to FREEZE_SOON. */
 int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uint8_t *body);

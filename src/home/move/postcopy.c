@@ -24,6 +24,7 @@
 #include "home/memory/mappings.h"
 #include "home/orders.h"
 #include "precopy.h"
+#include "spill.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +50,7 @@ void postcopy_lost(struct shepherd *s, const char *why)
 
 	(void)snprintf(text, sizeof(text), "the node that it has left still had some of its memory, and was lost (%s)",
 		       why);
-	deputy_lost(s, text);
+	host_lost(s, REASON_LINK_LOST, text);
 }
 
 /* Passes on what the other host has sent, which is nothing but answers. 0: there is no more at the moment. */
@@ -103,8 +104,8 @@ static void count_search(struct shepherd *s)
 
 	p->search.ns += p->search.looked_ns ? MIN(now - p->search.looked_ns, LOOK_MOST_NS) : 0;
 	p->search.looked_ns = now;
-	if (p->search.ns > heartbeat_patience_ns(s))
-		postcopy_lost(s, "it has been silent for longer than the process's patience");
+	if (p->search.ns > heartbeat_wait_ns(s))
+		postcopy_lost(s, "it has been silent for longer than the process waits");
 }
 
 bool postcopy_look(struct shepherd *s)
@@ -231,6 +232,8 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 		ask_host(s, &m);
 		return 0;
 	}
+	if (r == 0 && !s->postcopy->kept && spill_is_on(s))
+		return spill_give(s, &m);
 	if (r < 0 || !s->postcopy->kept || exec_under_way(s))
 		return -EPROTO;
 	if (is_gone(s, m.addr))

@@ -13,8 +13,10 @@
  * overwritten.
  */
 #include "precopy.h"
+#include "spill.h"
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
+#include "home/core/undo.h"
 #include "home/task/exec.h"
 #include "home/core/link.h"
 #include "home/memory/mappings.h"
@@ -45,7 +47,7 @@ static void request_pages(struct shepherd *s)
 
 bool precopy_begin(struct shepherd *s)
 {
-	if (s->precopy->state == PRECOPY_READY)
+	if (s->precopy->state == PRECOPY_READY || spill_is_on(s))
 		return false;
 	if (s->precopy->state != PRECOPY_NONE)
 		return true;
@@ -188,6 +190,8 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		back = deputy_give_back(d);
 	if (back < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
+	if (replaced)
+		undo_look_at_mappings(s);
 	if (replaced && r == 0)
 		mappings_read_soon(s);
 	else if (replaced) /* the next try cannot wait for that: a call stands aside only for a moment */

@@ -17,6 +17,7 @@
 #include "home/orders.h"
 #include "postcopy.h"
 #include "precopy.h"
+#include "spill.h"
 #include "home/signal/jobctl.h"
 #include "home/task/threads.h"
 #include "freeze_guest.h"
@@ -48,7 +49,7 @@ static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *
 	return r == -EAGAIN ? 0 : r;
 }
 
-static void next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
+void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
 {
 	int r;
 
@@ -69,7 +70,7 @@ static int relay_image(struct shepherd *s, struct link *to, enum link_version ve
 	int result = 0;
 
 	do {
-		next_part(s, &h, &body);
+		shepherd_next_part(s, &h, &body);
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
 		/* The guest may have made them on its present host. */
@@ -119,29 +120,90 @@ static int take_home_for_signal(struct shepherd *s, struct err *e)
 	return r;
 }
 
-/* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
-int shepherd_let_stay(struct shepherd *s, struct err *e)
+/* A call that does not wait is soon over, and may let a signal in, for which the process would have to come home. */
+static bool is_in_call(const struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		const struct deputy *d = s->threads[i];
+
+		if (d->unborn || (d->state == DEPUTY_BUSY && !sysc_may_block(d->call.m.nr)))
+			return true;
+	}
+	return false;
+}
+
+bool shepherd_may_stop_guest(const struct shepherd *s)
+{
+	return s->link && !shepherd_on_disk(s) && s->precopy->state == PRECOPY_NONE && !next_host_order(s) &&
+	       !next_host_is_awaited(s) && !s->children && !s->lent && !s->shares && !threads_signal_held(s) &&
+	       !is_in_call(s);
+}
+
+int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
 	int r;
 
 	hand_over_signals(s);
 	s->lets_signal_in = false;
-	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
-	if (r < 0)
-		return r;
-	if (s->lets_signal_in)
-		return take_home_for_signal(s, e);
-	shepherd_drain_image(s);
+	r = shepherd_freeze_guest(s, how, e);
+	return r == 0 && s->lets_signal_in ? take_home_for_signal(s, e) : r;
+}
+
+static void end_move(struct shepherd *s)
+{
 	s->state = SHEPHERD_RUNS;
 	s->heard_ns = clock_mono_ns();
-	s->postcopy->drop |= s->precopy->kept;
+	s->postcopy->drop |= s->precopy->kept; /* this has overtaken an order to come home */
 	precopy_forget(s);
+}
+
+/* Held at a signal, or called home meanwhile: then home is next. */
+static void resume_deputies(struct shepherd *s)
+{
+	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+}
+
+void shepherd_resume_guest(struct shepherd *s)
+{
+	end_move(s);
 	if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
 		deputy_lost(s, "out of memory");
 	(void)!shepherd_send(s);
-	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+	resume_deputies(s);
+}
+
+/* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
+int shepherd_let_stay(struct shepherd *s, struct err *e)
+{
+	int r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
+
+	if (r < 0)
+		return r;
+	shepherd_drain_image(s);
+	shepherd_resume_guest(s);
 	return 0;
+}
+
+/* left: the first host has kept memory. */
+static void change_host(struct shepherd *s, struct link *to, enum link_version version, bool left)
+{
+	struct link *from = s->link;
+
+	loop_remove(s->link_watch);
+	s->link = to;
+	s->version = version;
+	for (size_t i = 0; i < s->threads_n; i++) {
+		s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
+		s->threads[i]->nice_told = -1;
+		signals_do_not_count(s->threads[i]); /* the time of a move is not a handler's */
+	}
+	if (!left) {
+		shepherd_kill_guest(from);
+		link_free(from);
+	} else if (postcopy_keep_host(s, from) < 0) {
+		deputy_lost(s, "out of memory");
+	}
 }
 
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
@@ -153,55 +215,31 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 
 	if (r != 0)
 		return r;
-	hand_over_signals(s);
-	s->lets_signal_in = false;
-	r = shepherd_freeze_guest(s, WIRE_FREEZE_ON, e);
+	r = spill_is_on(s) && version < LINK_LOANS ? shepherd_refuse_version(s, "has spilled pages", e)
+						   : spill_all(s, e);
+	if (r == 0)
+		r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
 	if (r < 0)
 		return r;
-	if (s->lets_signal_in)
-		return take_home_for_signal(s, e);
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
 	r = relay_image(s, to, version, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
-	s->state = SHEPHERD_RUNS;
-	s->heard_ns = clock_mono_ns();
-	s->postcopy->drop |= s->precopy->kept; /* this order has overtaken one to come home */
-	precopy_forget(s);
 	if (r < 0) {
-		if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
-			deputy_lost(s, "out of memory");
-		(void)!shepherd_send(s);
-	} else {
-		struct link *from = s->link;
-
-		loop_remove(s->link_watch);
-		s->link = take_ptr(to);
-		s->version = version;
-		for (size_t i = 0; i < s->threads_n; i++) {
-			s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
-			s->threads[i]->nice_told = -1;
-			signals_do_not_count(s->threads[i]); /* the time of a move is not a handler's */
-		}
-		if (!left) {
-			shepherd_kill_guest(from);
-			link_free(from);
-		} else if (postcopy_keep_host(s, from) < 0) {
-			deputy_lost(s, "out of memory");
-		}
-		shepherd_note_host(s, order);
-		maxrss_moved_on(s);
-		if (jobctl_tell_again(s) < 0)
-			deputy_lost(s, "out of memory");
-		/* What the first host wished for is done; what the guest itself needs it will ask for again. */
-		if (s->retry->timer && !threads_signal_held(s))
-			retry_drop_wish(s);
-		retry_forget(s);
+		shepherd_resume_guest(s);
+		return r;
 	}
-	/* Held at a signal, or called home meanwhile: then home is next. */
-	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
-	if (r == 0)
-		shepherd_watch_link(s);
-	return r;
+	end_move(s);
+	change_host(s, take_ptr(to), version, left);
+	shepherd_note_host(s, order);
+	maxrss_moved_on(s);
+	if (jobctl_tell_again(s) < 0)
+		deputy_lost(s, "out of memory");
+	/* What the first host wished for is done; what the guest itself needs it will ask for again. */
+	if (s->retry->timer && !threads_signal_held(s))
+		retry_drop_wish(s);
+	retry_forget(s);
+	resume_deputies(s);
+	shepherd_watch_link(s);
+	return 0;
 }

@@ -57,14 +57,21 @@ static bool can_stay(const struct shepherd *s)
 {
 	unsigned reason = s->wish->reason;
 
-	return !threads_signal_held(s) && (s->wish->optional || reason == REASON_EVICTED || reason == REASON_LEAVING ||
-					   reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
+	return !threads_signal_held(s) &&
+	       (s->wish->optional || shepherd_on_disk(s) || reason == REASON_EVICTED || reason == REASON_LEAVING ||
+		reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
 }
 
 void retry_drop_wish(struct shepherd *s)
 {
 	shepherd_drop_wish(s);
 	leases_broken(s); /* the kernel tells of a writer only once, perhaps while that wish stood */
+}
+
+void retry_drop_signal(struct shepherd *s)
+{
+	if (s->wish->reason == REASON_SIGNAL)
+		retry_drop_wish(s);
 }
 
 static void give_up(struct shepherd *s, const struct err *why)

@@ -48,7 +48,7 @@ static void decide(struct shepherd *s)
 
 	loop_remove(take_ptr(r->timer));
 	r->state = ROOM_CALM;
-	r->stays = r->none && r->evicted;
+	r->stays = r->none && r->evicted && !shepherd_on_disk(s);
 	if (!r->none && r->evicted && (!s->wish->stands || s->wish->optional))
 		shepherd_want_home(s, r->evicted, 0);
 	else if (!r->none && r->called && s->host[0])
@@ -104,6 +104,10 @@ void room_evicted(struct shepherd *s, unsigned reason)
 	r->evicted = reason;
 	if (r->state != ROOM_CALM)
 		return;
+	if (shepherd_on_disk(s)) {
+		ask(s);
+		return;
+	}
 	r->state = ROOM_MEASURES;
 	r->ping_id = heartbeat_at_once(s);
 	await(s, MEASURE_NS);
@@ -120,6 +124,8 @@ int room_measure(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	if (s->link)
 		s->wish->room.daemon_ping_id = heartbeat_at_once(s);
+	if (shepherd_on_disk(s))
+		room_measured(s, UINT64_MAX);
 	return 0;
 }
 

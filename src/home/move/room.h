@@ -17,7 +17,8 @@ struct room {
 	struct loop_watch *timer;
 };
 
-void room_evicted(struct shepherd *s, unsigned reason); /* the host wants to be rid of the guest */
+void room_evicted(struct shepherd *s,
+		  unsigned reason); /* the host wants to be rid of the guest, or it wants to leave the disk */
 void room_called(struct shepherd *s); /* SIGTERM, from somebody who does not need the process */
 void room_measured(struct shepherd *s, uint64_t ping_id); /* LINK_PONG has come */
 int room_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_ROOM */

@@ -23,6 +23,7 @@
 #include "home/core/deputy.h"
 #include "home/core/link.h"
 #include "home/core/mailbox.h"
+#include "home/core/undo.h"
 #include "home/loan/loans.h"
 #include "home/step.h"
 #include "home/task/threads.h"
@@ -32,6 +33,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -309,7 +311,8 @@ bool signals_may_hand_over(const struct deputy *d)
 	const struct shepherd *s = d->s;
 
 	/* A call that was cut short ends with what it has done before the handler begins: home knows how much. */
-	return !shepherd_moves(s) && !shepherd_home_now(s) && !threads_signal_held(s) && !d->part.bytes;
+	return !shepherd_moves(s) && !shepherd_on_disk(s) && !shepherd_home_now(s) && !threads_signal_held(s) &&
+	       !d->part.bytes;
 }
 
 /* With SA_NODEFER no mask holds back the next one. What is sent to a silent host would nest there, all at once. */
@@ -361,6 +364,8 @@ int signals_hand_over(struct deputy *d)
 
 	if (r != 0)
 		return r;
+	if (sig.action.flags & SA_RESETHAND)
+		undo_note_effect(d->s, EFFECT_SIGNAL, NULL);
 	d->t.saved_mask = mask;
 	d->signals->mask_before = sig.mask;
 	if (fault_point(FAULT_SHEP_SIGNAL) < 0)
@@ -378,6 +383,45 @@ int signals_hold(struct deputy *d)
 	int r = prepare_handler(d, &d->signals->held_signal, &d->signals->held_mask);
 
 	return r < 0 ? r : r == 0;
+}
+
+/* Queued anew, with everything that its siginfo says: only the thread itself may do that (a sender's si_code may not
+ * be forged by others, rt_tgsigqueueinfo(2)). It stays blocked until the process goes on. */
+int signals_queue_anew(struct deputy *d, const siginfo_t *info, bool without_handler)
+{
+	static const struct sigframe_action none;
+	uint64_t sig = (uint64_t)info->si_signo;
+	int64_t at = 0, v = 0;
+	int r = tracee_syscall(&d->t, &at, SYS_mmap, 0, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
+			       ~0ULL, 0);
+
+	if (r == 0 && without_handler)
+		r = tracee_write(&d->t, (uint64_t)at, &none, sizeof(none));
+	if (r == 0 && without_handler)
+		r = tracee_syscall(&d->t, &v, SYS_rt_sigaction, sig, (uint64_t)at, 0, sizeof(uint64_t), 0, 0);
+	if (r == 0)
+		r = tracee_write(&d->t, (uint64_t)at, info, sizeof(*info));
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_rt_tgsigqueueinfo, (uint64_t)d->s->pid, (uint64_t)d->t.pid, sig,
+				   (uint64_t)at, 0, 0);
+	if (r == 0 && v < 0)
+		r = (int)v;
+	if (r == 0)
+		r = tracee_syscall(&d->t, &v, SYS_munmap, (uint64_t)at, IMAGE_PAGE, 0, 0, 0, 0);
+	return r;
+}
+
+int signals_put_back(struct deputy *d)
+{
+	const struct sigframe_action *action = &d->signals->held_signal.action;
+	int r = 0;
+
+	if (d->signal == SIGNAL_FRAMED && (action->flags & SA_RESETHAND))
+		r = signals_set_action(d, d->held.si_signo, *action);
+	if (r == 0 && d->signal && d->signal != SIGNAL_QUEUED)
+		r = signals_queue_anew(d, &d->held, false);
+	d->signal = SIGNAL_NONE;
+	return r;
 }
 
 static int read_memory(void *ctx, uint64_t addr, void *p, size_t n)
@@ -730,6 +774,8 @@ enum arrival signals_arrived(struct deputy *d)
 
 		if (d->state == DEPUTY_BUSY)
 			r = call_note_result(d);
+		if (give)
+			undo_note_effect(s, EFFECT_SIGNAL, NULL);
 		if (r == 0 && give)
 			r = signals_hand_over(d);
 		if (r == 0 && give)

@@ -38,6 +38,9 @@ bool signals_may_hand_over(const struct deputy *d); /* the guest runs, and is to
 /* The deputy stands before a signal that has a handler, and facts tell its masks: 0 handed over, it stands with the
  * handler's mask; 1: home's to do. */
 int signals_hand_over(struct deputy *d) _must_check_;
+/* For both, the deputy stands with all signals blocked. The second is for one that is held, and is to come anew. */
+int signals_queue_anew(struct deputy *d, const siginfo_t *info, bool without_handler) _must_check_;
+int signals_put_back(struct deputy *d) _must_check_;
 /* The same, but home is on its way or wanted: notes how the handler begins there. 1: by a frame of ours.
  */
 int signals_hold(struct deputy *d) _must_check_;

@@ -17,6 +17,7 @@
 #include "home/core/buffers.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
+#include "home/core/undo.h"
 #include "home/loan/late_errors.h"
 #include "home/loan/loans.h"
 #include "home/memory/leases.h"
@@ -191,6 +192,7 @@ static void forget_maker(struct shepherd *s, bool stale)
 	*s->retry = (struct retry){0};
 	*s->wish = (struct wish){0};
 	end_forget(s);
+	undo_forget(s);
 	mailbox_forget(s);
 	maxrss_forget(s);
 	loans_forget(s);

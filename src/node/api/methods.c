@@ -29,6 +29,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Where", method_where, ACCESS_ALL, false},
     {"org.godwit.Why", method_why, ACCESS_ALL, false},
     {"org.godwit.Migrate", method_migrate, ACCESS_ALL, false},
+    {"org.godwit.Checkpoint", method_checkpoint, ACCESS_ALL, false},
     {"org.godwit.Register", method_register, ACCESS_ALL, false},
     {"org.godwit.Auto", method_auto, ACCESS_ALL, false},
     {"org.godwit.Pin", method_pin, ACCESS_ALL, false},

@@ -47,6 +47,7 @@ struct tracked *method_target(struct request *req, int pid);
 /* Rows of Processes. */
 json_t *method_tracked(const struct node *n, struct tracked *t);
 json_t *method_guest(const struct node *n, const struct helper *h);
+const char *method_place_state(const struct tracked *t); /* home, away or frozen */
 json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
 /* balance/locality.c */
 void method_reads(struct request *req);
@@ -67,6 +68,7 @@ void method_patience(struct request *req);
 /* methods_move.c */
 void method_why(struct request *req);
 void method_migrate(struct request *req);
+void method_checkpoint(struct request *req);
 void method_trace(struct request *req);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Methods that move a process or look into one: Migrate, Why, Trace.
+ * Methods that move a process or look into one: Migrate, Checkpoint, Why, Trace.
  * Promise: a client that goes away stops nothing but its own answer. Must not: know the steps of a move.
  *
  * To examine a process that has never moved, Why starts a shepherd that only inspects it, as a dry run does.
@@ -61,13 +61,14 @@ static void migrate_tell(void *arg)
 	char text[ERR_TEXT_MAX];
 
 	m->tell = loop_add_timer(m->node->loop, clock_mono_ns() + TELL_NS, migrate_tell, m);
-	if (!t || !t->host[0])
+	if (!t || (!t->host[0] && !move_is_to_disk(t)))
 		return;
-	(void)snprintf(text, sizeof(text), "process %d stays on %s until its memory has travelled", m->pid, t->host);
-	req_continue(m->req,
-		     json_pack("{s:i, s:o, s:s, s:s, s:b, s:i, s:i, s:i, s:[], s:f, s:o}", "pid", m->pid, "comm",
-			       json_text(m->comm), "from", m->from, "where", t->host, "possible", 1, "freeze_us", 0,
-			       "total_us", 0, "bytes", 0, "refusals", "gain", 0.0, "waits", json_text(text)));
+	(void)snprintf(text, sizeof(text), "process %d stays on %s until its memory has travelled", m->pid,
+		       tracked_place(m->node, t));
+	req_continue(m->req, json_pack("{s:i, s:o, s:s, s:s, s:b, s:i, s:i, s:i, s:[], s:f, s:o}", "pid", m->pid,
+				       "comm", json_text(m->comm), "from", m->from, "where", tracked_place(m->node, t),
+				       "possible", 1, "freeze_us", 0, "total_us", 0, "bytes", 0, "refusals", "gain",
+				       0.0, "waits", json_text(text)));
 }
 
 /* The refusals of a dry run, and its error when that stands for itself. A new reference. */
@@ -110,7 +111,8 @@ static void migrate_done(struct node *n, void *arg, const struct move_result *r)
 	free(m);
 }
 
-/* "best" becomes a node, "home" this one. -errno with e when no node is better. */
+/* "best" becomes a node, "home" this one, and "disk" HOST_DISK, unless a node is called so. -errno with e when no node
+ * is better. */
 static int migrate_target(struct node *n, const struct tracked *t, const char *to, char ret[static NODE_NAME_MAX + 1],
 			  struct err *e)
 {
@@ -119,6 +121,8 @@ static int migrate_target(struct node *n, const struct tracked *t, const char *t
 
 	if (!strcmp(to, "home"))
 		to = n->name;
+	else if (!strcmp(to, "disk") && !policy_node_find(n->policy, to, &(struct policy_node_view){0}))
+		to = HOST_DISK;
 	(void)snprintf(ret, NODE_NAME_MAX + 1, "%s", to);
 	if (strcmp(to, "best") != 0)
 		return 0;
@@ -175,6 +179,15 @@ void method_migrate(struct request *req)
 	}
 }
 
+void method_checkpoint(struct request *req)
+{
+	struct tracked *t;
+	int64_t pid;
+
+	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) == 0 && (t = method_target(req, (pid_t)pid)))
+		safety_order(t, req);
+}
+
 /* ---- Why ---------------------------------------------------------------------------------------------------- */
 
 struct why {
@@ -219,6 +232,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	struct policy_id id;
 	bool movable = true;
 	const json_t *one;
+	json_t *reply;
 	unsigned waits;
 	size_t i;
 
@@ -226,6 +240,8 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	    movable = false;
 	if (reach_host(n, t, text, sizeof(text)) != HOST_ANSWERS)
 		(void)json_array_append_new(reasons, json_refusal(REASON_NODE_UNREACHABLE, text));
+	if (tracked_on_disk(t))
+		(void)json_array_append_new(reasons, json_refusal(explain_frozen(t, text, sizeof(text)), text));
 	if (t->treat == TREAT_ALONE || t->treat == TREAT_IO)
 		(void)json_array_append_new(reasons,
 					    json_refusal(t->treat == TREAT_IO ? REASON_IO_BOUND : REASON_PINNED, NULL));
@@ -242,14 +258,14 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	else if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
 	tracked_comm(t, comm);
-	req_reply(req, json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid,
-				 "comm", json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
-				 t->move      ? "moving"
-				 : t->host[0] ? "away"
-					      : "home",
-				 "movable", movable, "reasons", reasons, "last_home_reason",
-				 reason_word(t->last_home_reason), "last_home_call", *call ? call : NULL, "calls",
-				 call_counts_json(t), "usage", method_usage(n, t), "channels", channels));
+	reply = json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid, "comm",
+			  json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
+			  t->move ? "moving" : method_place_state(t), "movable", movable, "reasons", reasons,
+			  "last_home_reason", reason_word(t->last_home_reason), "last_home_call", *call ? call : NULL,
+			  "calls", call_counts_json(t), "usage", method_usage(n, t), "channels", channels);
+	safety_json(t, reply);
+	spilling_json(t, reply);
+	req_reply(req, reply);
 }
 
 /* A shepherd has looked at it: its refusals are the facts of the process. */

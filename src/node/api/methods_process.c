@@ -56,6 +56,8 @@ static unsigned reason_of(const struct node *n, const struct tracked *t)
 		return REASON_NODE_UNREACHABLE;
 	if (waits)
 		return waits;
+	if (tracked_on_disk(t))
+		return REASON_ON_DISK;
 	if (t->treat == TREAT_ALONE)
 		return REASON_PINNED;
 	if (t->treat == TREAT_IO)
@@ -63,7 +65,7 @@ static unsigned reason_of(const struct node *n, const struct tracked *t)
 	if (tracked_confined(t))
 		return tracked_confined(t);
 	if (t->host[0])
-		return REASON_NONE;
+		return spilling_is_on(t) ? REASON_SPILLS : REASON_NONE;
 	if (admission_keeps(n, t->comm))
 		return REASON_PROGRAM;
 	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : automatic_reason(n, t);
@@ -79,6 +81,11 @@ json_t *method_usage(const struct node *n, const struct tracked *t)
 			 "received_per_s", usage_rate(u, u->received));
 }
 
+const char *method_place_state(const struct tracked *t)
+{
+	return tracked_on_disk(t) ? "frozen" : t->host[0] ? "away" : "home";
+}
+
 /* Of a process that is away, /proc shows how its deputy is held. */
 static const char *state_of(const struct tracked *t, const struct sample_proc *p)
 {
@@ -88,7 +95,7 @@ static const char *state_of(const struct tracked *t, const struct sample_proc *p
 		return "moving";
 	if (away ? t->shepherd && t->shepherd->stopped : p && p->state == 'T')
 		return "stopped";
-	return away ? "away" : "home";
+	return method_place_state(t);
 }
 
 json_t *method_tracked(const struct node *n, struct tracked *t)
@@ -96,7 +103,7 @@ json_t *method_tracked(const struct node *n, struct tracked *t)
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
 	const struct helper *h = t->shepherd;
 	unsigned reason = reason_of(n, t);
-	bool away = t->host[0], works = away && h && clock_mono_ns() < h->figures_ns + RATES_NS;
+	bool away = t->host[0], works = tracked_has_host(t) && h && clock_mono_ns() < h->figures_ns + RATES_NS;
 	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
 	json_t *row;
 
@@ -206,7 +213,7 @@ void method_where(struct request *req)
 	req_reply(req, json_pack("{s:I, s:s, s:s, s:s}", "pid", (json_int_t)pid, "home", n->name, "node",
 				 t ? tracked_place(n, t) : n->name, "state",
 				 t && t->move && !move_is_dry_run(t) ? "moving"
-				 : t && t->host[0]                   ? "away"
+				 : t                                 ? method_place_state(t)
 								     : "home"));
 }
 
@@ -299,6 +306,19 @@ static int req_waiting(struct request *req, struct waiting *ret)
 		   : 0;
 }
 
+static int req_protection(struct request *req, struct protection *ret)
+{
+	bool repeat = false, spill = false;
+	int64_t percent = -1;
+
+	if (req_int(req, "checkpoints", false, 0, CHECKPOINT_PERCENT_MAX, &percent) < 0 ||
+	    req_bool(req, "repeat_output", false, &repeat) < 0 || req_bool(req, "spill", false, &spill) < 0)
+		return -EINVAL;
+	*ret = (struct protection){percent >= 0, percent >= 0 ? (uint8_t)percent : 0,
+				   (repeat ? RUN_REPEAT_OUTPUT : 0) | (spill ? RUN_SPILL : 0)};
+	return 0;
+}
+
 /* A job that starts jobs gives up its claim: they might be waiting for what it holds. */
 static void drop_outer_claim(struct tracked *t)
 {
@@ -336,6 +356,8 @@ void method_register(struct request *req)
 	bool pin = false, home = false, report = false;
 	int64_t patience = 0, retry_of = 0;
 	struct waiting waiting = {0};
+	char roomiest[NODE_NAME_MAX + 1];
+	struct protection protection;
 	struct tracked *t;
 
 	if (req_int(req, "pid", false, 1, INT32_MAX, &pid) < 0 || req_bool(req, "pin", false, &pin) < 0 ||
@@ -344,7 +366,7 @@ void method_register(struct request *req)
 	    req_int(req, "patience", false, PATIENCE_MIN, PATIENCE_MAX, &patience) < 0 ||
 	    req_int(req, "retry_of", false, 1, INT32_MAX, &retry_of) < 0 ||
 	    req_treat(req, "treat", false, &treat) < 0 || req_bool(req, "report", false, &report) < 0 ||
-	    req_waiting(req, &waiting) < 0)
+	    req_waiting(req, &waiting) < 0 || req_protection(req, &protection) < 0)
 		return;
 	if (pin)
 		treat = TREAT_ALONE;
@@ -359,9 +381,14 @@ void method_register(struct request *req)
 	wish = home ? "" : node ? node : treat == TREAT_ALONE || treat == TREAT_IO ? "" : "best";
 	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
 		wish = "";
+	if ((protection.options & RUN_SPILL) && !strcmp(wish, "best") && homecoming_roomiest(n, 0, "", roomiest))
+		wish = roomiest;
+	if (protection.options & RUN_SPILL) /* no size is a reason to wait */
+		waiting = (struct waiting){.now = true};
 	drop_outer_claim(t);
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
+	t->protection = protection;
 	lifecycle_begun(t, command, (pid_t)retry_of);
 	if (report && lifecycle_history(n)) {
 		accounts_open(t);

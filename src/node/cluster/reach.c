@@ -191,21 +191,29 @@ static uint64_t heard_ns(const struct peer *p, const struct tracked *t)
 	return t->shepherd && t->shepherd->figures_ns > p->heard_ns ? t->shepherd->figures_ns : p->heard_ns;
 }
 
-static uint64_t patience_ns(const struct tracked *t)
+static bool is_safe(const struct tracked *t)
 {
-	return t->shepherd ? t->shepherd->patience * NSEC_PER_SEC : LINK_PATIENCE_NS;
+	return t->shepherd && t->shepherd->safety.safe;
+}
+
+static uint64_t patience_ns(const struct peer *p, const struct tracked *t)
+{
+	uint64_t ns = t->shepherd ? t->shepherd->patience * NSEC_PER_SEC : LINK_PATIENCE_NS;
+
+	return is_safe(t) ? rollback_wait_ns(ns, t->shepherd->safety.taken_ns, heard_ns(p, t)) : ns;
 }
 
 time_t reach_kept_until(const struct node *n, const struct tracked *t)
 {
-	uint64_t end_ns = heard_ns(peer_find(n, t->host), t) + patience_ns(t);
+	const struct peer *p = peer_find(n, t->host);
+	uint64_t end_ns = heard_ns(p, t) + patience_ns(p, t);
 
 	return (time_t)((clock_real_ns() + end_ns - clock_mono_ns()) / NSEC_PER_SEC);
 }
 
 static void word_silence(const struct node *n, const struct tracked *t, const struct peer *p, char *buf, size_t cap)
 {
-	uint64_t heard = heard_ns(p, t), now = clock_mono_ns(), patience = patience_ns(t);
+	uint64_t heard = heard_ns(p, t), now = clock_mono_ns(), patience = patience_ns(p, t);
 	unsigned long long seconds = (now - heard) / NSEC_PER_SEC;
 	const char *but = p->heard_ns > heard + FRESH_NS && now < p->heard_ns + FRESH_NS
 			      ? " on the process's own connection, although its godwitd does"
@@ -215,15 +223,14 @@ static void word_silence(const struct node *n, const struct tracked *t, const st
 	struct tm tm;
 
 	if (now > heard + patience) { /* an order to move has begun the wait anew */
-		(void)snprintf(buf, cap,
-			       "%s has not answered for %llu s%s; the process will be lost unless it answers soon",
-			       p->name, seconds, but);
+		(void)snprintf(buf, cap, "%s has not answered for %llu s%s; the process will %s unless it answers soon",
+			       p->name, seconds, but, is_safe(t) ? "go back to its checkpoint" : "be lost");
 		return;
 	}
 	if (localtime_r(&end, &tm))
 		(void)strftime(until, sizeof(until), patience < DAY_NS ? "%H:%M:%S" : "%Y-%m-%d %H:%M", &tm);
-	(void)snprintf(buf, cap, "%s has not answered for %llu s%s; the process waits until %s and is then lost",
-		       p->name, seconds, but, until);
+	(void)snprintf(buf, cap, "%s has not answered for %llu s%s; the process waits until %s and %s", p->name,
+		       seconds, but, until, is_safe(t) ? "then goes back to its checkpoint" : "is then lost");
 }
 
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap)

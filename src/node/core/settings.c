@@ -198,6 +198,22 @@ static int parse_PROGRAM(const char *text, void *field, char *why, size_t cap)
 	return 0;
 }
 
+static int parse_DIRECTORY(const char *text, void *field, char *why, size_t cap)
+{
+	return *text == '/' ? parse_text(text, field, why, cap)
+			    : complain_kind(why, cap, "is no path from the root on");
+}
+
+static int parse_SHARE(const char *text, void *field, char *why, size_t cap)
+{
+	int percent = checkpoint_share_parse(text);
+
+	if (percent < 0)
+		return complain_kind(why, cap, "is no whole percentage up to 50%");
+	*(uint32_t *)field = (uint32_t)percent;
+	return 0;
+}
+
 static int parse_SWITCH(const char *text, void *field, char *why, size_t cap)
 {
 	static const char *const words[][2] = {{"no", "yes"}, {"false", "true"}, {"off", "on"}, {"0", "1"}};
@@ -298,6 +314,7 @@ static void print_NAME(const void *field, char *buf, size_t cap)
 #define print_LISTEN print_NAME
 #define print_SERVE print_NAME
 #define print_PROGRAM print_NAME
+#define print_DIRECTORY print_NAME
 
 static void print_CPUS(const void *field, char *buf, size_t cap)
 {
@@ -337,6 +354,11 @@ static void print_PATIENCE(const void *field, char *buf, size_t cap)
 	while (v % times[i].seconds)
 		i++;
 	(void)snprintf(buf, cap, "%u%c", v / times[i].seconds, times[i].unit);
+}
+
+static void print_SHARE(const void *field, char *buf, size_t cap)
+{
+	(void)snprintf(buf, cap, "%u%%", *(const uint32_t *)field);
 }
 
 static void print_SWITCH(const void *field, char *buf, size_t cap)

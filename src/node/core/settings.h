@@ -34,6 +34,8 @@ enum owner_then { OWNER_NOTHING, OWNER_YIELD, OWNER_BLOCK, OWNER_EXPEL };
 #define SETTINGS_SECONDS uint32_t
 #define SETTINGS_PATIENCE uint32_t /* seconds */
 #define SETTINGS_PROGRAM struct settings_text
+#define SETTINGS_DIRECTORY struct settings_text
+#define SETTINGS_SHARE uint32_t /* percent */
 #define SETTINGS_SWITCH bool
 #define SETTINGS_NODES struct words
 #define SETTINGS_USERS struct words

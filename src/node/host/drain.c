@@ -2,8 +2,8 @@
 /*
  * Taking this node out of service: guests leave, its own processes come home, and none goes away or comes.
  * Promise: it lasts until it is taken back or the machine starts anew, whatever becomes of the daemon; what has not
- * left yet can be told with its reason. Only what fits comes home (move/homecoming.c). Must not: end anything: what
- * does not leave in time goes on where it is.
+ * left yet can be told with its reason. What does not fit at home is frozen (move/homecoming.c). Must not: end
+ * anything: what does not leave in time goes on where it is.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -192,9 +192,9 @@ static void bring_one(struct node *n, struct tracked *t, void *arg)
 	bool free = t->host[0] && out_of_reach(n, t);
 	struct err e = {0};
 
-	if (!t->host[0] || (b->start && (t->move || (!free && b->n >= HOME_AT_ONCE))))
+	if (!tracked_has_host(t) || (b->start && (t->move || (!free && b->n >= HOME_AT_ONCE))))
 		return;
-	if (b->start && !move_start(n, t, n->name, false, MOVE_MUST, on_brought_home, (void *)(intptr_t)t->pid, &e)) {
+	if (b->start && !homecoming_move(t, true, on_brought_home, (void *)(intptr_t)t->pid, &e)) {
 		t->stuck = e.reason;
 		return;
 	}
@@ -248,6 +248,8 @@ static void tell_away(struct node *n, struct tracked *t, void *arg)
 	struct drain_left *l = arg;
 	struct err e = {0};
 
+	if (tracked_on_disk(t) && !t->move)
+		return;
 	if (t->host[0] && !t->move && !out_of_reach(n, t) && homecoming_check(t, MOVE_MUST, &e) == -EBUSY) {
 		l->no_place++;
 		note_left(l, REASON_NONE, "process %d (%s) on %s: %s", t->pid, t->comm, t->host, e.text);

@@ -6,6 +6,7 @@
  * host. Must not: take memory from a process of this node, nor refuse a guest (that is the policy's).
  *
  *   free memory of the host, in percent of all:
+ *   below 6   a guest that spills gives back memory        (its budget; at least 48 MiB)
  *   above 5   new guests are let in                        (policy, reserve_percent)
  *   below 3   a process is sent to a better node           (policy, usher_percent)
  *   below 2   the biggest guest is sent home at once       (the mark; at least 20 MiB, for that takes memory too)
@@ -44,6 +45,9 @@
 #define MARK_LEAST (20ULL << 20)
 #define BOUND_PERCENT 1
 #define BOUND_LEAST (16ULL << 20)
+#define SPILL_PERCENT 6
+#define SPILL_LEAST (48ULL << 20)
+#define BUDGET_LEAST (16ULL << 20)
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
@@ -393,6 +397,22 @@ uint64_t guest_memory_needed(const struct node *n, uint64_t bytes)
 	policy_params_init(&params);
 	reserve = part_of(n, params.reserve_percent, 0); /* below that the policy lets no guest in */
 	return bytes + AGENT + (mark > reserve ? mark - reserve : 0);
+}
+
+/* Those that spill share what is free above the policy's reserve. Each of them gives back all that is missing. */
+void guest_memory_give_budget(struct helper *h)
+{
+	struct node *n = h->node;
+	uint64_t has = guest_memory(h), keeps = part_of(n, SPILL_PERCENT, SPILL_LEAST), sharers = 0;
+	struct wire_helper_budget m;
+
+	for (const struct helper *other = n->helpers; other; other = other->next)
+		sharers += other->kind == HELPER_AGENT && other->home_reason == REASON_SPILLS;
+	sampler_memory(&n->sampler);
+	m.bytes = n->sampler.mem_free > keeps ? has + (n->sampler.mem_free - keeps) / MAX(sharers, 1)
+					      : MAX(has - MIN(has, keeps - n->sampler.mem_free), BUDGET_LEAST);
+	if (helper_send(h, NODE_FRAME(n, helper_budget, &m), -1) == 0 && has <= m.bytes)
+		h->relieve_ns = 0;
 }
 
 void guest_memory_second(struct node *n)

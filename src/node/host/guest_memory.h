@@ -26,6 +26,7 @@ struct guest_memory {
 };
 
 void guest_memory_agent(struct helper *h); /* an agent has greeted: where does it live? */
+void guest_memory_give_budget(struct helper *h); /* to the agent of a guest that spills */
 void guest_memory_second(struct node *n); /* after each sample */
 /* Free memory without what guests are still getting from home (post-copy): what is left for others. */
 uint64_t guest_memory_left(const struct node *n);

@@ -22,6 +22,7 @@
 #include "wire/channel.h"
 #include "node/process/call_rate.h"
 #include "node/host/evict.h"
+#include "node/host/guest_memory.h"
 #include "node/core/control.h"
 #include "helpers.h"
 #include "node/process/job_limits.h"
@@ -62,9 +63,11 @@ static void helper_free(struct helper *h)
 	*p = h->next;
 	loop_remove(h->watch);
 	loop_remove(h->deadline);
+	safety_end(h);
 	(void)close(h->fd);
 	free(h->counts);
 	free(h->direct);
+	free(h->spilling.keepers);
 	free(h->served);
 	json_decref(h->channels);
 	free(h);
@@ -433,7 +436,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	take_counts(h, m->counts);
 	totals.polls = forwarded_polls(h);
 	metrics_calls(h);
-	if (h->kind == HELPER_AGENT && m->last_home_reason == REASON_EVICTED && !h->home_reason)
+	if (h->kind == HELPER_AGENT && m->last_home_reason == REASON_EVICTED && h->home_reason != REASON_EVICTED)
 		evict_note_unwanted(h->node, h);
 	h->home_reason = m->last_home_reason;
 	if (t && m->last_home_reason == REASON_CALL_HOME)
@@ -458,11 +461,13 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 			roster_note(h); /* now with its guest's names */
 			call_rate_tell_crowding(h);
 		}
+		if (h->arrived_ns && h->home_reason == REASON_SPILLS)
+			guest_memory_give_budget(h);
 		if (!came && h->figures_ns == now)
 			policy_guest_figures(h);
 	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
 		moves_place(t, m->host, REASON_NONE);
-		if (t->host[0])
+		if (tracked_has_host(t))
 			job_limits_look(t);
 	}
 }
@@ -572,6 +577,9 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_room_ask room_ask;
 		struct wire_helper_writes_lost writes_lost;
 		struct wire_helper_channels channels;
+		struct wire_helper_safety safety;
+		struct wire_helper_spill spill;
+		struct wire_helper_went_back went_back;
 	} m;
 
 	if (type == WIRE_HELPER_HELLO)
@@ -607,6 +615,12 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_writes_lost(h, &m.writes_lost);
 	else if (type == WIRE_HELPER_CHANNELS && wire_helper_channels_decode(&m.channels, body, len) == 0)
 		on_channels(h, &m.channels);
+	else if (type == WIRE_HELPER_SAFETY && wire_helper_safety_decode(&m.safety, body, len) == 0)
+		safety_heard(h, &m.safety);
+	else if (type == WIRE_HELPER_SPILL && wire_helper_spill_decode(&m.spill, body, len) == 0)
+		spilling_heard(h, &m.spill);
+	else if (type == WIRE_HELPER_WENT_BACK && wire_helper_went_back_decode(&m.went_back, body, len) == 0)
+		moves_helper_went_back(h, &m.went_back);
 	else if (type == WIRE_HELPER_ROOM_ASK && h->kind == HELPER_SHEPHERD &&
 		 wire_helper_room_ask_decode(&m.room_ask, body, len) == 0)
 		homecoming_asked(h, &m.room_ask);

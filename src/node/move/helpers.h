@@ -12,6 +12,8 @@
 #include "node/core/config.h"
 #include "node/process/call_rate.h"
 #include "relink.h"
+#include "safety.h"
+#include "spilling.h"
 #include "node/process/tty_notice.h"
 
 struct buf;
@@ -43,6 +45,8 @@ struct helper {
 	char comm[16], user[65]; /* of a guest, from its offer */
 	uint64_t mig, link_id;
 	struct relink_links links; /* a shepherd's */
+	struct safety safety; /* a shepherd's */
+	struct spilling spilling; /* a shepherd's */
 	uint64_t arrived_ns;
 	uint64_t left_ns; /* when its guest went to another host, which still fetches memory here; 0: it has not */
 	/* figures */

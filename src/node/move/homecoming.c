@@ -3,8 +3,8 @@
  * The one judge of whether Godwit may bring a process home by its own decision. Hosts, a drain of this node and
  * shepherds all come here.
  * Promise: what is let in fits together, into the machine, the node's control group and the job's. What does not fit is
- * offered to every other node that has room, and else stays. Must not: stop a move by hand, or a process that needs
- * home for a call or a signal.
+ * offered to every other node that has room, and else is frozen on disk. Must not: stop a move by hand, or a process
+ * that needs home for a call or a signal.
  *
  * Only what the kernel enforces counts: neither `[node] memory` nor what is kept from guests is worth a lost process.
  */
@@ -28,6 +28,7 @@
 #define SPARE_PERCENT 1 /* of the node's memory stays free, for page tables and for the move itself */
 #define SPARE_LEAST (16ULL << 20)
 #define SPARE_MOST (256ULL << 20)
+#define NO_DISK_NS (10 * NSEC_PER_SEC) /* for which it is not tried again */
 #define PROMISE_NS (90 * NSEC_PER_SEC) /* beside the transfer; a shepherd gives up after a minute */
 
 /* ---- does it fit? ------------------------------------------------------------------------------------------------ */
@@ -44,7 +45,7 @@ static uint64_t size_away(const struct tracked *t)
 	struct proc_stat st;
 
 	if (t->shepherd && t->shepherd->rss)
-		return t->shepherd->rss;
+		return t->shepherd->rss + t->shepherd->spilling.absent;
 	if (t->homecoming.left_bytes || proc_read_stat(t->pid, &st) < 0)
 		return t->homecoming.left_bytes;
 	parent = tracked_find(t->node, st.ppid);
@@ -88,15 +89,22 @@ static void add_coming(struct node *n, struct tracked *t, void *arg)
 	c->of_job += t->job.memory_group == c->but->job.memory_group ? bytes : 0;
 }
 
-/* Free at this moment, without what guests of other nodes are still getting. */
-static uint64_t spare_bytes(const struct node *n)
+static struct sampler memory_now(const struct node *n)
 {
 	struct sampler now = n->sampler;
-	uint64_t stays_free;
 
 	now.memory_limit = now.memory_kept = 0;
 	sampler_memory(&now);
-	stays_free = MIN(MAX(now.mem_total / 100 * SPARE_PERCENT, SPARE_LEAST), SPARE_MOST);
+	return now;
+}
+
+/* Free at this moment, without what guests of other nodes are still getting, and without so many percent. */
+static uint64_t spare_bytes(const struct node *n, unsigned percent)
+{
+	struct sampler now = memory_now(n);
+	uint64_t stays_free = MIN(MAX(now.mem_total / 100 * SPARE_PERCENT, SPARE_LEAST), SPARE_MOST);
+
+	stays_free += now.mem_total / 100 * percent;
 	return less(now.mem_free, stays_free + (n->sampler.mem_free - guest_memory_left(n)));
 }
 
@@ -109,8 +117,11 @@ static int refuse(const struct tracked *t, const char *who, uint64_t room, struc
 			  (unsigned long long)(room + has) >> 20);
 }
 
-static int judge(struct tracked *t, bool outgrew_job, struct err *e)
+enum rule { MUST_FIT, OUTGREW_JOB, KEEPS_RESERVE };
+
+static int judge(struct tracked *t, enum rule rule, struct err *e)
 {
+	bool outgrew_job = rule == OUTGREW_JOB;
 	struct coming c = {.but = t};
 	uint64_t bytes, room;
 
@@ -120,7 +131,8 @@ static int judge(struct tracked *t, bool outgrew_job, struct err *e)
 	/* In this order, what arrives meanwhile counts twice rather than not at all. */
 	tracked_each(t->node, add_coming, &c);
 	bytes = still_to_come(t);
-	room = less(spare_bytes(t->node), c.of_all);
+	room = less(spare_bytes(t->node, rule == KEEPS_RESERVE ? policy_params(t->node->policy)->reserve_percent : 0),
+		    c.of_all);
 	if (outgrew_job) /* its job's limit is to stop it, and must do so before the node is full */
 		bytes = MIN(bytes, t->job.memory);
 	if (bytes > room)
@@ -141,7 +153,8 @@ static void tell_shepherd(struct tracked *t, enum helper_room room, bool answers
 /* A move for the sake of speed needs the policy's reserve besides: move_count.c. */
 bool homecoming_judges(const struct tracked *t, enum move_cause cause)
 {
-	return (cause == MOVE_MUST || cause == MOVE_GREW || cause == MOVE_LET_GO) && t->host[0] && t->shepherd;
+	return (cause == MOVE_MUST || cause == MOVE_GREW || cause == MOVE_LET_GO || cause == MOVE_THAW) && t->host[0] &&
+	       t->shepherd;
 }
 
 int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e)
@@ -150,7 +163,7 @@ int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e)
 
 	if (!homecoming_judges(t, cause))
 		return 0;
-	r = judge(t, cause == MOVE_GREW, e);
+	r = judge(t, cause == MOVE_GREW ? OUTGREW_JOB : MUST_FIT, e);
 	/* At a shutdown, the shepherd gets SIGTERM when there is no daemon to ask any more. */
 	if (r == -EBUSY && !t->homecoming.refused)
 		tell_shepherd(t, HELPER_ROOM_NO, false);
@@ -161,6 +174,8 @@ int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e)
 
 struct search {
 	pid_t pid;
+	enum move_cause cause;
+	enum { DISK_NO, DISK_LAST, DISK_TRIED } disk;
 	struct err full; /* why it does not come home */
 	struct buf tried; /* names, of NODE_NAME_MAX + 1 bytes each */
 	move_fn fn;
@@ -186,30 +201,52 @@ static uint64_t room_on(const struct node *n, const struct policy_node *there)
 	return room;
 }
 
-/* The node with the most room, of those that were not tried. False: none has enough. */
-static bool next_node(const struct tracked *t, const struct search *s, char ret[static NODE_NAME_MAX + 1])
+/* The node with the most room, of those that were not tried. Returns its room; 0: none has enough. */
+static uint64_t roomiest(const struct node *n, uint64_t bytes, const char *but, const struct search *s,
+			 char ret[static NODE_NAME_MAX + 1])
 {
-	uint64_t most = size_away(t);
+	uint64_t most = bytes;
 	struct policy_node_view v;
 	unsigned cursor = 0;
 
 	ret[0] = '\0';
-	while (policy_node_next(t->node->policy, &cursor, &v)) {
+	while (!n->drained && !n->leaving && policy_node_next(n->policy, &cursor, &v)) {
 		if (v.health != POLICY_ALIVE || v.left ||
-		    v.node->state & (POLICY_BLOCK | POLICY_LEAVING | POLICY_CUT) || !strcmp(v.node->name, t->host) ||
-		    was_tried(s, v.node->name) || room_on(t->node, v.node) <= most)
+		    v.node->state & (POLICY_BLOCK | POLICY_LEAVING | POLICY_CUT) || !strcmp(v.node->name, but) ||
+		    (s && was_tried(s, v.node->name)) || room_on(n, v.node) <= most)
 			continue;
-		most = room_on(t->node, v.node);
+		most = room_on(n, v.node);
 		(void)snprintf(ret, NODE_NAME_MAX + 1, "%s", v.node->name);
 	}
-	return ret[0];
+	return ret[0] ? most : 0;
 }
 
-static void note_no_place(struct tracked *t, const struct search *s, struct err *e)
+uint64_t homecoming_roomiest(const struct node *n, uint64_t bytes, const char *but, char ret[static NODE_NAME_MAX + 1])
 {
-	(void)err_reason(e, REASON_NODE_FULL, -EBUSY, "%.200s, and no other node %s", s->full.text,
-			 s->tried.len || t->node->drained || t->node->leaving ? "takes it" : "has room");
-	if (t->homecoming.told)
+	return roomiest(n, bytes, but, NULL, ret);
+}
+
+uint64_t homecoming_spare(const struct node *n)
+{
+	return spare_bytes(n, policy_params(n->policy)->reserve_percent);
+}
+
+bool homecoming_is_crowded(const struct node *n, uint64_t bytes)
+{
+	struct sampler now = memory_now(n);
+	char to[NODE_NAME_MAX + 1];
+
+	return now.mem_free < now.mem_total / 100 * policy_params(n->policy)->usher_percent &&
+	       (n->stay || !roomiest(n, bytes, "", NULL, to));
+}
+
+/* disk: why it is not frozen; "": that was not tried. */
+static void note_no_place(struct tracked *t, const struct search *s, const char *disk, struct err *e)
+{
+	(void)err_reason(e, REASON_NODE_FULL, -EBUSY, "%.200s, and no other node %s%s%.150s", s->full.text,
+			 s->tried.len || t->node->drained || t->node->leaving ? "takes it" : "has room",
+			 *disk ? "; nor can it be frozen: " : "", disk);
+	if (t->homecoming.told || tracked_on_disk(t))
 		return;
 	t->homecoming.told = true;
 	log_warn("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e->text);
@@ -220,25 +257,37 @@ static void note_no_place(struct tracked *t, const struct search *s, struct err 
 	    t->comm, t->pid, t->host, e->text, t->host);
 }
 
+static bool lacks_disk(const struct tracked *t)
+{
+	return t->homecoming.no_disk_ns && clock_mono_ns() < t->homecoming.no_disk_ns + NO_DISK_NS;
+}
+
 static void on_tried(struct node *n, void *arg, const struct move_result *r);
 
 /* False: no move was begun, and e says why. */
 static bool try_next(struct tracked *t, struct search *s, struct err *e)
 {
 	char to[NODE_NAME_MAX + 1] = "";
+	struct err refusal = {0};
 
-	while (!t->node->drained && !t->node->leaving && next_node(t, s, to)) {
-		struct err refusal = {0};
-
+	while (roomiest(t->node, spilling_is_on(t) ? SPILLED_IMAGE_BYTES : size_away(t), t->host, s, to)) {
 		if (buf_append(&s->tried, to, sizeof(to)) < 0) {
 			(void)err_set(e, -ENOMEM, "out of memory");
 			return false;
 		}
-		if (move_start(t->node, t, to, false, MOVE_MUST, on_tried, s, &refusal))
+		if (move_start(t->node, t, to, false, s->cause, on_tried, s, &refusal))
 			return true;
 		log_debug("process %d does not go to %s: %s", t->pid, to, refusal.text);
+		refusal = (struct err){0};
 	}
-	note_no_place(t, s, e);
+	if (s->disk == DISK_LAST && lacks_disk(t)) {
+		(void)snprintf(refusal.text, sizeof(refusal.text), "%s", t->homecoming.no_disk);
+	} else if (s->disk == DISK_LAST) {
+		s->disk = DISK_TRIED;
+		if (move_start(t->node, t, HOST_DISK, false, MOVE_FREEZE, on_tried, s, &refusal))
+			return true;
+	}
+	note_no_place(t, s, refusal.text, e);
 	return false;
 }
 
@@ -248,7 +297,7 @@ static void search_free(struct search *s)
 	free(s);
 }
 
-static struct search *search_new(const struct tracked *t, move_fn fn, void *arg, struct err *e)
+static struct search *search_new(const struct tracked *t, bool or_disk, move_fn fn, void *arg, struct err *e)
 {
 	struct search *s = malloc(sizeof(*s));
 
@@ -256,7 +305,11 @@ static struct search *search_new(const struct tracked *t, move_fn fn, void *arg,
 		(void)err_set(e, -ENOMEM, "out of memory");
 		return NULL;
 	}
-	*s = (struct search){.pid = t->pid, .fn = fn, .arg = arg};
+	*s = (struct search){.pid = t->pid,
+			     .cause = tracked_on_disk(t) ? MOVE_THAW : MOVE_MUST,
+			     .disk = or_disk && !tracked_on_disk(t) ? DISK_LAST : DISK_NO,
+			     .fn = fn,
+			     .arg = arg};
 	buf_init(&s->tried, 0);
 	return s;
 }
@@ -266,7 +319,15 @@ static bool search_on(struct tracked *t, struct search *s, bool target_fault, st
 {
 	bool by_node = target_fault || reason_kind(why->reason) == REASON_KIND_node || why->reason == REASON_EVICTED;
 
-	if (!(s->full.code ? by_node : why->reason == REASON_NODE_FULL) || !t || !t->host[0] || !t->shepherd || t->move)
+	if (!t || !t->host[0] || !t->shepherd || t->move)
+		return false;
+	if (s->disk == DISK_TRIED && (why->reason == REASON_NO_DISK || why->reason == REASON_NODE_VERSION)) {
+		t->homecoming.no_disk_ns = clock_mono_ns();
+		(void)snprintf(t->homecoming.no_disk, sizeof(t->homecoming.no_disk), "%.159s", why->text);
+		*why = (struct err){0};
+		note_no_place(t, s, t->homecoming.no_disk, why);
+	}
+	if (s->disk == DISK_TRIED || !(s->full.code ? by_node : why->reason == REASON_NODE_FULL))
 		return false;
 	if (!s->full.code)
 		s->full = *why;
@@ -286,22 +347,28 @@ static void on_tried(struct node *n, void *arg, const struct move_result *r)
 	search_free(s);
 }
 
-bool homecoming_move(struct tracked *t, move_fn fn, void *arg, struct err *e)
+bool homecoming_move(struct tracked *t, bool or_disk, move_fn fn, void *arg, struct err *e)
 {
-	struct search *s = search_new(t, fn, arg, e);
+	struct search *s = NULL;
 
+	if (spilling_ends_keeper(t))
+		(void)err_reason(e, REASON_BUSY, -EAGAIN, "process %d holds spilled pages, and ends instead", t->pid);
+	else if (!or_disk && tracked_has_host(t) && (t->protection.options & RUN_SPILL))
+		(void)err_reason(e, REASON_SPILLS, -EBUSY, "process %d spills when its host runs short", t->pid);
+	else
+		s = search_new(t, or_disk, fn, arg, e);
 	if (!s)
 		return false;
-	if (move_start(t->node, t, "", false, MOVE_MUST, on_tried, s, e) || search_on(t, s, false, e))
+	if (move_start(t->node, t, "", false, s->cause, on_tried, s, e) || search_on(t, s, false, e))
 		return true;
 	search_free(s);
 	return false;
 }
 
 /* e: why it does not come home. */
-static bool move_elsewhere(struct tracked *t, struct err *e)
+static bool move_elsewhere(struct tracked *t, move_fn fn, void *arg, struct err *e)
 {
-	struct search *s = search_new(t, NULL, NULL, e);
+	struct search *s = search_new(t, true, fn, arg, e);
 
 	if (!s)
 		return false;
@@ -309,6 +376,15 @@ static bool move_elsewhere(struct tracked *t, struct err *e)
 		return true;
 	search_free(s);
 	return false;
+}
+
+bool homecoming_thaw(struct tracked *t, bool with_reserve, move_fn fn, void *arg, struct err *e)
+{
+	if (is_on_its_way(t)) /* its shepherd has asked by itself */
+		return false;
+	if (judge(t, with_reserve ? KEEPS_RESERVE : MUST_FIT, e) < 0)
+		return move_elsewhere(t, fn, arg, e);
+	return homecoming_move(t, false, fn, arg, e);
 }
 
 /* ---- shepherds --------------------------------------------------------------------------------------------------- */
@@ -321,6 +397,12 @@ void homecoming_greet(struct helper *h)
 		tell_shepherd(t, HELPER_ROOM_YES, false);
 }
 
+void homecoming_tell(struct tracked *t)
+{
+	if (!t->homecoming.awaited)
+		tell_shepherd(t, judge(t, MUST_FIT, NULL) == 0 ? HELPER_ROOM_YES : HELPER_ROOM_NO, false);
+}
+
 void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 {
 	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
@@ -329,14 +411,20 @@ void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 	if (!t || t->shepherd != h)
 		return;
 	h->rss = m->bytes;
-	if (!t->host[0] || is_ordered_home(t) || judge(t, false, &e) == 0) {
+	if (tracked_on_disk(t)) /* it has a signal, or has gone back */
+		t->frozen_until = UNTIL_ROOM;
+	if (spilling_ends_keeper(t)) {
+		tell_shepherd(t, HELPER_ROOM_NO, true);
+		return;
+	}
+	if (!t->host[0] || is_ordered_home(t) || judge(t, MUST_FIT, &e) == 0) {
 		t->homecoming.promised_ns = clock_mono_ns();
 		tell_shepherd(t, HELPER_ROOM_YES, true);
 		return;
 	}
 	if (!m->evicted)
 		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
-	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, &e));
+	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, NULL, NULL, &e));
 	tell_shepherd(t, t->homecoming.awaited ? HELPER_ROOM_WAIT : HELPER_ROOM_NO, true);
 }
 
@@ -354,7 +442,7 @@ static void look_again(struct node *n, struct tracked *t, void *arg)
 		return;
 	if (t->homecoming.awaited)
 		tell_shepherd(t, HELPER_ROOM_NO, true);
-	else if (judge(t, false, &e) == 0)
+	else if (judge(t, MUST_FIT, &e) == 0)
 		tell_shepherd(t, HELPER_ROOM_YES, false);
 	t->homecoming.awaited = false;
 }

@@ -19,6 +19,7 @@ struct move {
 	enum move_state state;
 	char from[NODE_NAME_MAX + 1], to[NODE_NAME_MAX + 1]; /* node names */
 	bool home; /* `to` is this node */
+	bool disk; /* `to` is HOST_DISK */
 	bool look; /* dry run without a target */
 	bool dry_run;
 	enum move_cause cause;

@@ -27,7 +27,7 @@ int move_count_begin(struct move *m, struct err *e)
 	struct policy_event ev = {.now_ns = clock_mono_ns()};
 	struct policy_verdict v = {0};
 
-	if (m->dry_run || (m->cause != MOVE_BY_HAND && m->cause != MOVE_STAND_IN && !m->home))
+	if (m->dry_run || m->disk || (m->cause != MOVE_BY_HAND && m->cause != MOVE_STAND_IN && !m->home))
 		return 0;
 	if (m->home) {
 		ev.type = POLICY_EV_GUEST_OFFER;

@@ -13,6 +13,7 @@
 #include "node/cluster/peers.h"
 #include "node/process/processes.h"
 #include "node/cluster/reach.h"
+#include "spilling.h"
 #include "node/core/users.h"
 
 /* CPU that the process wants where it is, in thousandths; 0: not known. */
@@ -44,7 +45,7 @@ struct peer *move_connect(struct node *n, const char *to, struct err *e)
 int move_send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
-	uint64_t rss = move_memory_bytes(m->t);
+	uint64_t rss = spilling_is_on(m->t) ? SPILLED_IMAGE_BYTES : move_memory_bytes(m->t);
 	struct err unnamed = {0};
 	struct user user;
 	int named = user_by_uid(m->t->ruid, &user, &unnamed);

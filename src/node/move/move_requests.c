@@ -47,8 +47,9 @@ static bool start_asked(struct tracked *t, const char *to, unsigned reason, stru
 {
 	bool must = reason != REASON_BALANCED;
 
-	if (must && (!*to || !strcmp(to, t->node->name)))
-		return homecoming_move(t, asked_done, a, e);
+	/* A host that is only beginning to lack memory sends it home by its agent when it must. */
+	if (must && (!*to || t->keeps_for || spilling_is_on(t) || !strcmp(to, t->node->name)))
+		return homecoming_move(t, reason == REASON_LEAVING, asked_done, a, e);
 	return move_start(t->node, t, to, false, must ? MOVE_MUST : MOVE_BALANCE, asked_done, a, e);
 }
 

@@ -24,9 +24,11 @@
 #include "base/file.h"
 #include "base/freezer.h"
 #include "base/log.h"
+#include "base/say.h"
 #include "node/host/admission.h"
 #include "node/move/vacancies.h"
 #include "node/core/config.h"
+#include "freezing.h"
 #include "helpers.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
@@ -97,7 +99,7 @@ unsigned moves_leaving(const struct node *n)
 	unsigned count = 0;
 
 	for (m = n->moves; m; m = m->next)
-		count += !m->home && !m->dry_run && !strcmp(m->from, n->name);
+		count += !m->home && !m->disk && !m->dry_run && !strcmp(m->from, n->name);
 	return count;
 }
 
@@ -108,6 +110,8 @@ static void set_place(struct tracked *t, const char *host)
 	homecoming_moved(t);
 	(void)snprintf(t->host, sizeof(t->host), "%s", host);
 	t->arrived_ns = clock_mono_ns();
+	if (!tracked_on_disk(t))
+		t->frozen_until = UNTIL_ROOM;
 	t->node->families_dirty = true;
 }
 
@@ -162,6 +166,9 @@ static const struct {
     [MOVE_STAND_IN] = {REASON_BALANCED, "it changes places with a process that reads or writes much"},
     [MOVE_STREAMS] = {REASON_BALANCED, "it reads or writes much, and another process has taken its place"},
     [MOVE_GREW] = {REASON_JOB_MEMORY, "its job has more memory than it may have"},
+    [MOVE_FREEZE] = {REASON_ON_DISK, "it had to leave, and no node has room for it"},
+    [MOVE_KEEPER] = {REASON_NO_ROOM, "it holds spilled pages of another process"},
+    [MOVE_THAW] = {REASON_THAWED, "there is room for it again"},
 };
 
 static bool is_placement(enum move_cause cause)
@@ -215,7 +222,7 @@ static void finish_move(struct move *m, struct move_result *r)
 	if (m->t && (!m->dry_run || confining_reason(r))) /* a dry run misses what only a frozen process shows */
 		tracked_note_confined(m->t, confining_reason(r));
 	move_count_end(m, !r->err.code, r->target_fault, r->err.reason);
-	if (r->err.code && !m->settled && !m->dry_run)
+	if (r->err.code && !m->settled && !m->dry_run && !m->disk)
 		move_cancel_offer(m);
 	if (!m->dry_run) {
 		n->n_moves += !r->err.code;
@@ -251,7 +258,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && m->t->host[0] ? move_memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
+	uint64_t more = m->t && (m->t->host[0] || m->disk) ? move_memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -347,12 +354,12 @@ static void order_shepherd(struct move *m, enum move_state state)
 {
 	struct node *n = m->node;
 	bool stays = state == MOVE_MEMORY;
-	const struct peer *p = m->home || m->look || stays ? NULL : peer_find(n, m->to);
+	const struct peer *p = m->home || m->disk || m->look || stays ? NULL : peer_find(n, m->to);
 	struct wire_helper_move o = {.mig = m->mig,
 				     .home = wire_str(n->name),
-				     .host = wire_str(stays ? m->t->host
-						      : p   ? m->to
-							    : ""),
+				     .host = wire_str(stays          ? m->t->host
+						      : p || m->disk ? m->to
+								     : ""),
 				     .address = wire_str(p ? p->address : ""),
 				     .port = p ? p->port : 0,
 				     .link_id = m->link_id,
@@ -408,7 +415,25 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 		t->placement.last_move = is_placement(m->cause);
 	if (note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us))
 		t->balanced = ordered && reason == REASON_BALANCED;
+	if (ordered && m->disk)
+		freezing_done(t, m->cause, m->from);
 	members_check_process(t);
+}
+
+void moves_helper_went_back(struct helper *h, const struct wire_helper_went_back *w)
+{
+	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
+	char why[ERR_TEXT_MAX], text[2 * ERR_TEXT_MAX];
+
+	if (!t || t->shepherd != h)
+		return;
+	h->links = (struct relink_links){.known = true}; /* the old guest must not find it again */
+	wire_str_copy(why, sizeof(why), w->sentence);
+	(void)snprintf(text, sizeof(text), "%s is lost: %s; it repeats %s of work", t->host, why,
+		       say_us(w->repeated_us).s);
+	t->repeated_us = w->repeated_us;
+	t->balanced = false;
+	(void)note_place(t, wire_str(HOST_DISK), REASON_WENT_BACK, text, 0);
 }
 
 void moves_helper_moved(struct helper *h, const struct wire_helper_moved *w)
@@ -613,12 +638,20 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 		return err_reason(e, REASON_BUSY, -EBUSY, "process %d is being moved", t->pid);
 	if (look && dry_run)
 		return 0;
+	if (tracked_on_disk(t) && !strcmp(to, HOST_DISK))
+		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is frozen on disk already", t->pid);
 	if (!strcmp(tracked_place(n, t), to))
 		return err_reason(e, REASON_ALREADY_THERE, -EALREADY, "process %d is on %s already", t->pid, to);
 	if (t->host[0] && freezer_holds(t->pid)) /* its shepherd may be waiting for the thaw */
 		return err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot move: " FREEZER_WORDS, t->pid);
 	if (!strcmp(to, n->name))
 		return t->shepherd ? 0 : err_reason(e, REASON_INTERNAL, -ESRCH, "process %d has no shepherd", t->pid);
+	if (!strcmp(to, HOST_DISK))
+		return t->host[0] && !(t->shepherd && t->shepherd->safety.known)
+			   ? err_reason(e, REASON_NODE_VERSION, -ENOTSUP,
+					"an older version of Godwit has sent process %d away, which cannot freeze it",
+					t->pid)
+			   : 0;
 	if (!n->keys)
 		return err_reason(e, REASON_NO_CLUSTER, -ENOTCONN, "this node belongs to no cluster");
 	if (policy_node_find(n->policy, to, &v) ? v.left : !peer_find(n, to))
@@ -631,6 +664,11 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 	return 0;
 }
 
+bool move_is_to_disk(const struct tracked *t)
+{
+	return t->move && t->move->disk;
+}
+
 bool move_is_dry_run(const struct tracked *t)
 {
 	return t->move && t->move->dry_run;
@@ -640,6 +678,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 			move_fn fn, void *arg, struct err *e)
 {
 	bool home = !*to || !strcmp(to, n->name), look = dry_run && home && !t->host[0];
+	bool disk = !strcmp(to, HOST_DISK);
 	struct err unused;
 	struct peer *p = NULL;
 	bool ended = false;
@@ -654,10 +693,10 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		return NULL;
 	if ((cause == MOVE_PLACED || cause == MOVE_BALANCE) && !dry_run && vacancies_allow(t, to, e) < 0)
 		return NULL;
-	if (!home && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED &&
+	if (!home && !disk && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED && cause != MOVE_KEEPER &&
 	    shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
-	if (!home) {
+	if (!home && !disk) {
 		p = move_connect(n, to, e);
 		if (!p)
 			return NULL;
@@ -677,6 +716,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 			   .start_time = t->start_time,
 			   .mig = random_id(),
 			   .home = home,
+			   .disk = disk,
 			   .look = look,
 			   .dry_run = dry_run,
 			   .cause = cause};

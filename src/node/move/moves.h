@@ -38,13 +38,17 @@ enum move_cause {
 	MOVE_STREAMS, /* home, after its stand-in has left */
 	MOVE_LET_GO, /* home, as `godwit auto` is off, or it has stopped computing */
 	MOVE_GREW, /* home, as its job may have no more memory */
+	MOVE_FREEZE, /* to disk, as no node has room */
+	MOVE_KEEPER, /* of spilled pages, to a node with room */
+	MOVE_THAW, /* from there, as one has */
 };
 
 typedef void (*move_fn)(struct node *n, void *arg, const struct move_result *r);
 
 /*
- * Moves the process to the node `to` ("" or this node's name: home). fn is called exactly once, perhaps before this
- * returns, perhaps never for a node that is freed. NULL with e when it is refused at once; fn is then not called.
+ * Moves the process to the node `to` ("" or this node's name: home; or HOST_DISK). fn is called exactly once, perhaps
+ * before this returns, perhaps never for a node that is freed. NULL with e when it is refused at once; fn is then not
+ * called.
  */
 struct move *move_start(struct node *n, struct tracked *t, const char *to, bool dry_run, enum move_cause cause,
 			move_fn fn, void *arg, struct err *e);
@@ -57,12 +61,14 @@ void moves_place(struct tracked *t, struct wire_bytes host, unsigned reason);
 void moves_helper_hello(struct helper *h);
 void moves_helper_moved(struct helper *h, const struct wire_helper_moved *m);
 void moves_helper_measured(struct helper *h, const struct wire_helper_measured *m);
+void moves_helper_went_back(struct helper *h, const struct wire_helper_went_back *m);
 void moves_helper_lost(struct helper *h);
 void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept *m);
 void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse *m);
 void moves_peer_lost(struct node *n, struct peer *p, const struct err *e);
 void moves_process_gone(struct tracked *t);
 const char *move_state_name(unsigned state);
+bool move_is_to_disk(const struct tracked *t); /* one is under way */
 bool move_is_dry_run(const struct tracked *t); /* one is under way, as for godwit why */
 
 #endif

@@ -110,7 +110,7 @@ void accounts_away(struct tracked *t, uint64_t us)
 {
 	struct account *a = t->family ? *find(t->node, t->family) : NULL;
 
-	if (a && t->host[0])
+	if (a && tracked_has_host(t))
 		memcpy(t->charged.host, t->host, sizeof(t->host));
 	if (a && us && t->charged.host[0])
 		add_share(&a->hosts, t->charged.host, REASON_NONE, us);

@@ -329,7 +329,7 @@ static void let_go(struct node *n, struct tracked *t, void *arg)
 {
 	struct err e = {0};
 
-	if (!t->automatic.is || !is_over(n, t) || t->move)
+	if (!t->automatic.is || !is_over(n, t) || t->move || tracked_on_disk(t))
 		return;
 	if (!t->host[0]) {
 		family_leave(t);

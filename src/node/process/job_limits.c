@@ -33,7 +33,7 @@ static void gather_limits(struct node *n, struct tracked *t, void *arg)
 {
 	struct guests *g = arg;
 
-	if (!t->host[0] || !t->job.name[0])
+	if (!tracked_has_host(t) || !t->job.name[0])
 		return;
 	if (g->v)
 		g->v[g->n] = t;
@@ -140,7 +140,7 @@ static void add_memory(struct node *n, struct tracked *t, void *arg)
 {
 	struct sum *s = arg;
 
-	if (t->host[0] && t->shepherd && t->job.memory_group == s->group)
+	if (tracked_has_host(t) && t->shepherd && t->job.memory_group == s->group)
 		s->bytes += s->exact ? only_away(t) : t->shepherd->rss;
 }
 
@@ -176,7 +176,7 @@ void job_limits_look(struct tracked *t)
 /* A guest that sleeps has no new figures, but its job may have grown. */
 static void look_again(struct node *n, struct tracked *t, void *arg)
 {
-	if (t->host[0] && !t->move && (t->job.memory_group || t->job.name[0]) &&
+	if (tracked_has_host(t) && !t->move && (t->job.memory_group || t->job.name[0]) &&
 	    clock_mono_ns() - t->job_looked_ns > LOOK_NS)
 		job_limits_look(t);
 }

@@ -163,6 +163,16 @@ const char *tracked_place(const struct node *n, const struct tracked *t)
 	return t->host[0] ? t->host : n->name;
 }
 
+bool tracked_on_disk(const struct tracked *t)
+{
+	return !strcmp(t->host, HOST_DISK);
+}
+
+bool tracked_has_host(const struct tracked *t)
+{
+	return t->host[0] && !tracked_on_disk(t);
+}
+
 /* ---- how they want to be treated ----------------------------------------------------------------------------- */
 
 static const char *const treat_words[] = {"auto", "cpu", "io", "alone"};
@@ -187,9 +197,26 @@ int treat_find(const char *word, enum process_treat *ret)
 
 enum process_treat tracked_treat(const struct tracked *t)
 {
-	if (admission_keeps(t->node, t->comm))
+	if (admission_keeps(t->node, t->comm) || (t->protection.options & RUN_SPILL))
 		return TREAT_ALONE;
 	return t->family || t->treat == TREAT_IO ? t->treat : TREAT_ALONE;
+}
+
+static void tell_protection(struct tracked *t)
+{
+	const struct settings *set = &t->node->settings;
+	struct wire_helper_checkpoints m = {.percent = t->protection.has_share ? t->protection.percent
+									       : (uint8_t)set->node_checkpoints,
+					    .options = t->protection.options,
+					    .paid_ns = t->paid_ns,
+					    .directory = wire_str(set->node_checkpoint_directory.text)};
+	struct safety *s = &t->shepherd->safety;
+	char told[sizeof(s->told)];
+
+	(void)snprintf(told, sizeof(told), "%u %u %s", m.percent, m.options, set->node_checkpoint_directory.text);
+	if (strcmp(told, s->told) != 0 &&
+	    helper_send(t->shepherd, NODE_FRAME(t->node, helper_checkpoints, &m), -1) == 0)
+		memcpy(s->told, told, sizeof(told));
 }
 
 /* The shepherd says it to the host, and once more to each host that comes after. */
@@ -200,13 +227,15 @@ void tracked_tell_shepherd(struct tracked *t)
 	struct wire_helper_patience p = {.seconds = t->patience ? t->patience : t->node->settings.node_patience};
 	struct wire_helper_files f = {.lend = t->node->settings.files_lend};
 
-	if (h)
-		direct_tell(h);
-	if (h && h->lends != f.lend && helper_send(h, NODE_FRAME(t->node, helper_files, &f), -1) == 0)
+	if (!h)
+		return;
+	direct_tell(h);
+	tell_protection(t);
+	if (h->lends != f.lend && helper_send(h, NODE_FRAME(t->node, helper_files, &f), -1) == 0)
 		h->lends = f.lend;
-	if (h && h->patience != p.seconds && helper_send(h, NODE_FRAME(t->node, helper_patience, &p), -1) == 0)
+	if (h->patience != p.seconds && helper_send(h, NODE_FRAME(t->node, helper_patience, &p), -1) == 0)
 		h->patience = p.seconds;
-	if (h && h->treat != m.treat && helper_send(h, NODE_FRAME(t->node, helper_treat, &m), -1) == 0)
+	if (h->treat != m.treat && helper_send(h, NODE_FRAME(t->node, helper_treat, &m), -1) == 0)
 		h->treat = m.treat;
 }
 
@@ -219,6 +248,7 @@ static void join_family(struct tracked *t, const struct tracked *above)
 	if (t->treat == TREAT_AUTO) /* else its user has been quicker */
 		t->treat = above->treat;
 	t->patience = above->patience;
+	t->protection = above->protection;
 	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
 	t->node->families_dirty = true;
 }
@@ -576,18 +606,33 @@ static void boot_id(char *buf, size_t cap)
 	buf[strcspn(buf, "\n")] = '\0';
 }
 
+static json_t *protection_json(const struct tracked *t)
+{
+	return json_pack("{s:i, s:i, s:i}", "checkpoints", t->protection.has_share ? t->protection.percent : -1,
+			 "options", t->protection.options, "frozen_until", t->frozen_until);
+}
+
+static void protection_load(struct tracked *t, const json_t *v)
+{
+	json_int_t percent = json_get_int(v, "checkpoints", -1);
+
+	t->protection = (struct protection){percent >= 0, (uint8_t)MIN(MAX(percent, 0), CHECKPOINT_PERCENT_MAX),
+					    (uint8_t)json_get_int(v, "options", 0)};
+	t->frozen_until = (enum frozen_until)json_get_int(v, "frozen_until", UNTIL_ROOM);
+}
+
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
 	bool runs = claim_runs(&t->claim);
 
-	if (t->family || t->treat != TREAT_AUTO)
-		(void)json_array_append_new(arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b, s:I, s:i}", "pid",
-							   t->pid, "start", (json_int_t)t->start_time, "family",
-							   t->family, "treat", treat_word(t->treat), "patience",
-							   (int)t->patience, "registered", (json_int_t)t->registered,
-							   "shares_group", t->shares_group, "auto", t->automatic.is,
-							   "memory", (json_int_t)(runs ? t->claim.asked_bytes : 0),
-							   "cpus_milli", runs ? (int)t->claim.asked_milli : 0));
+	if (t->family || t->treat != TREAT_AUTO || tracked_on_disk(t))
+		(void)json_array_append_new(
+		    arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b, s:I, s:i, s:o}", "pid", t->pid, "start",
+				   (json_int_t)t->start_time, "family", t->family, "treat", treat_word(t->treat),
+				   "patience", (int)t->patience, "registered", (json_int_t)t->registered,
+				   "shares_group", t->shares_group, "auto", t->automatic.is, "memory",
+				   (json_int_t)(runs ? t->claim.asked_bytes : 0), "cpus_milli",
+				   runs ? (int)t->claim.asked_milli : 0, "protection", protection_json(t)));
 }
 
 void families_save(struct node *n)
@@ -629,6 +674,7 @@ static void load_one(struct node *n, const json_t *v)
 	if (treat_find(word, &t->treat) < 0)
 		t->treat = TREAT_AUTO;
 	t->patience = (uint32_t)json_get_int(v, "patience", 0);
+	protection_load(t, json_object_get(v, "protection"));
 	t->registered = (uint64_t)json_get_int(v, "registered", 0);
 	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
 	t->automatic.is = json_is_true(json_object_get(v, "auto"));

@@ -30,6 +30,14 @@ struct loop_watch;
 struct move;
 struct node;
 
+struct protection { /* what `godwit run` has chosen for a family */
+	bool has_share; /* else the node's setting holds */
+	uint8_t percent;
+	uint8_t options; /* enum run_option */
+};
+
+enum frozen_until { UNTIL_ROOM, UNTIL_MUCH_ROOM, UNTIL_MOVED };
+
 /* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
 struct tracked {
 	struct tracked *next;
@@ -43,7 +51,12 @@ struct tracked {
 	char comm[16];
 	enum process_treat treat;
 	uint32_t patience; /* seconds; 0: as the node's setting */
-	char host[NODE_NAME_MAX + 1]; /* where it computes; "": at home */
+	struct protection protection;
+	pid_t keeps_for; /* it holds spilled pages of that process; 0: it is no keeper */
+	uint64_t paid_ns; /* for its checkpoints, as its last shepherd has said */
+	uint64_t repeated_us; /* when it last went back to one */
+	enum frozen_until frozen_until; /* while it is on disk */
+	char host[NODE_NAME_MAX + 1]; /* where it computes; "": at home; HOST_DISK: nowhere */
 	struct helper *shepherd; /* NULL: none */
 	struct move *move; /* NULL: none under way */
 	uint64_t arrived_ns; /* at its present place */
@@ -139,6 +152,8 @@ void families_save(struct node *n); /* when dirty */
 void families_save_soon(struct node *n); /* with the next sample: for a root or a pin, of which no parent would tell */
 void families_save_now(struct node *n); /* however lately that was done */
 void families_free(struct node *n);
+bool tracked_on_disk(const struct tracked *t);
+bool tracked_has_host(const struct tracked *t); /* it is neither at home nor on disk */
 const char *tracked_place(const struct node *n, const struct tracked *t); /* node name where it computes */
 
 #endif

@@ -288,6 +288,17 @@ static unsigned why_away(const struct node *n, struct tracked *t)
 	return t->there_reason;
 }
 
+unsigned explain_frozen(const struct tracked *t, char *buf, size_t cap)
+{
+	if (t->frozen_until == UNTIL_MOVED)
+		(void)snprintf(
+		    buf, cap, "it was frozen by hand, and waits for `godwit migrate %d home`, or for a signal", t->pid);
+	else
+		(void)snprintf(buf, cap, "it is frozen until a node has %s free",
+			       say_bytes(t->shepherd ? t->shepherd->rss : 0).s);
+	return REASON_ON_DISK;
+}
+
 void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
@@ -302,10 +313,14 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 		reason = REASON_NODE_UNREACHABLE;
 	else if (waits)
 		reason = waits;
+	else if (tracked_on_disk(t))
+		reason = explain_frozen(t, sentence, sizeof(sentence));
 	else if (t->treat == TREAT_ALONE)
 		reason = REASON_PINNED;
 	else
-		reason = away ? why_away(n, t) : why_home(n, t, sentence, sizeof(sentence));
+		reason = spilling_is_on(t) ? REASON_SPILLS
+			 : away            ? why_away(n, t)
+					   : why_home(n, t, sentence, sizeof(sentence));
 	if (away)
 		put_came(reason, sentence, sizeof(sentence));
 	why = why_json(reason, sentence);
@@ -318,6 +333,7 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
 	if (waits)
 		(void)json_object_set_new(row, "queued", json_true());
+	safety_json(t, row);
 	(void)json_object_set_new(row, "why_there", why);
 	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));
 	(void)json_object_set_new(row, "waits_home", share_or_null(!away, 0));

@@ -607,13 +607,15 @@ void lifecycle_placed(struct tracked *t, unsigned reason, const char *why, uint6
 	account_usage(l);
 	memcpy(from, l->place, sizeof(from));
 	(void)snprintf(l->place, sizeof(l->place), "%s", to);
-	if (t->host[0])
+	if (tracked_has_host(t))
 		memcpy(l->host, l->place, sizeof(l->host));
 	l->moves++;
 	l->refused = 0;
 	event = event_of(l, t->host[0] ? "moved" : "home", now_us(), reason, why);
 	(void)json_object_set_new(event, "from", json_string(from));
 	(void)json_object_set_new(event, "freeze_us", json_integer((json_int_t)freeze_us));
+	if (reason == REASON_WENT_BACK && tracked_on_disk(t))
+		(void)json_object_set_new(event, "repeated_us", json_integer((json_int_t)t->repeated_us));
 	note_event(l, event);
 }
 

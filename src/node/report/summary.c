@@ -12,6 +12,7 @@
 #include "base/cleanup.h"
 #include "base/say.h"
 #include "wire/reasons.h"
+#include "wire/wire.h"
 #include "node/core/json.h"
 
 #define WAITS_MUCH 0.05 /* share of its time for which a process waits for a processor, from which on it is said */
@@ -120,8 +121,9 @@ static void count_own(const json_t *view, struct mine *m)
 		m->unmeasured += get_bool(p, "silent") ||
 				 (get_number(p, "cpu") > 0 && !json_is_number(json_object_get(p, "waits")));
 		m->cpu += get_bool(p, "silent") ? 0 : get_number(p, "cpu");
-		m->stopped += !get_bool(p, "silent") && !strcmp(get_string(p, "state"), "stopped");
-		if (!strcmp(get_string(p, "node"), get_string(p, "home")))
+		m->stopped += !get_bool(p, "silent") &&
+			      (!strcmp(get_string(p, "state"), "stopped") || !strcmp(get_string(p, "node"), HOST_DISK));
+		if (!strcmp(get_string(p, "node"), get_string(p, "home")) || !strcmp(get_string(p, "node"), HOST_DISK))
 			continue;
 		m->away++;
 		m->on = get_string(p, "node");
@@ -445,6 +447,11 @@ static void put_event(struct text *text, struct text *more, const json_t *event)
 	put_command(text, get_string(event, "command"));
 	put_clock(more, (time_t)(get_number(event, "time_us") / 1e6));
 	put(more, ".");
+	if (json_object_get(event, "repeated_us")) {
+		put(text, " lost %s, and went back to its checkpoint.", get_string(event, "from"));
+		put(more, " It repeats %s of work.", say_us((uint64_t)get_number(event, "repeated_us")).s);
+		return;
+	}
 	if (home || !strcmp(what, "moved")) {
 		put(text, " %s %s \u2192 %s.", home ? "came home" : "went", get_string(event, "from"),
 		    get_string(event, "node"));

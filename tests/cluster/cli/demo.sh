@@ -57,6 +57,7 @@ start 0.2
 ended 0
 grep -q "^Shown: 6 unchanged programs moved [1-9][0-9]* times" "$work/out" || die "the last line does not say what was shown"
 [ "$(grep -Ec "^  [a-z0-9]+ +equal " "$work/out")" -eq 6 ] || die "there are not six rows of the table with an equal output"
+grep -q "^  its output is equal; " "$work/out" || die "no job has survived its host"
 if [ -e /sys/fs/cgroup/cgroup.controllers ] || [ -e /sys/fs/cgroup/unified ]; then
 	grep -Eq "processors used .*: n1 [0-9.]+ of [0-9.]+, n2 .*, n3 " "$work/out" || die "it does not say what the nodes used"
 fi

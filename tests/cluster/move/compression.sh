@@ -14,7 +14,6 @@ signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
 while True: print(zlib.crc32(memory), flush=True); signal.sigwait([signal.SIGUSR1])'
 
 sent() { on "$1" awk '/eth0/ { print $10 }' /proc/net/dev; }
-configure() { on "$1" sh -c 'printf "[node]\ncompress = %s\n" "$1" >/run/godwit-state/godwit.conf; godwit node reload' sh "$2" >/dev/null; }
 
 # travels NAME compressed|plain FROM COMMAND...
 travels() {
@@ -55,11 +54,11 @@ else
 	echo "a file of /mfs is skipped: there is no /dev/fuse"
 fi
 
-configure n2 no
+configure n2 "[node]" "compress = no"
 travels "to a host that says no" plain n1 move n2
 travels "from it" plain n2 move home
-configure n2 yes
-configure n1 no
+configure n2 "[node]" "compress = yes"
+configure n1 "[node]" "compress = no"
 travels "from a home that says no" plain n1 move n2
 is "the memory is always the same" 1 "$(sort -u "$work/job/out" | wc -l)"
 on n1 kill "$pid"

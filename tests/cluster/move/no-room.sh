@@ -2,65 +2,20 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 600
 #
-# Godwit brings no guest home that does not fit there. It goes to another node, or stays: a drain then names it and fails, and a
+# Godwit brings no guest home that does not fit there. It goes to another node, or without a disk it stays: a drain then names it and fails, and a
 # shutdown ends it. Another user's program at home survives all of that.
 set -u
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "$0")/../../lib/lib.sh" no-room.sh
 
-# Whenever the file "want" beside its output changes, it holds that many MiB and says so in the file "has".
-holder='import os, sys, time
-with open(sys.argv[1] + "/self", "w") as f: print(os.getpid(), file=f)
-chunks, beat = [], os.open(sys.argv[1] + "/beat", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-while not os.path.exists(sys.argv[1] + "/stop"):
-    with open(sys.argv[1] + "/want") as f: want = int(f.read())
-    if want != len(chunks):
-        del chunks[want:]
-        while len(chunks) < want: chunks.append(bytes([len(chunks) % 251]) * (1 << 20))
-        with open(sys.argv[1] + "/has", "w") as f: print(want, file=f)
-    os.write(beat, b".")
-    time.sleep(0.05)
-sys.exit(any(c.count(i % 251) != len(c) for i, c in enumerate(chunks)))'
-wrapper=()
-want() { echo "$2" >"$work/$1/want.new" && mv "$work/$1/want.new" "$work/$1/want"; }
-holds() { # NAME MIB
-	want "$@"
-	wait_quietly 60 grep -qx "$2" "$work/$1/has" || { bad "$1 does not get $2 MiB"; exit 1; }
-}
-hold() { # NAME NODE [-u USER]: starts one
-	mkdir "$work/$1"
-	: >"$work/$1.want"
-	want "$1" 1
-	start "$@" "${wrapper[@]}" "$python" -IS -c "$holder" "$work/$1"
-	holds "$1" 1
-	pid=$(cat "$work/$1/self")
-}
-guest() { # NAME MIB: one of n1 that gets its memory on n2
-	hold "$1" n1
-	wait_for "$1 goes to n2" 60 on n1 godwit migrate "$pid" n2
-	on n1 godwit pin "$pid" >/dev/null
-	holds "$@"
-}
-lives() { if beats "$1" && [ ! -e "$work/$1/status" ]; then ok "$1 lives"; else bad "$1 has ended or stands still"; fi; }
-order() { on "$1" godwit node "$2" >/dev/null || bad "$2 on $1"; }
-open_for_guests() { # NODE
-	expect_soon "n1 sees room on $1" n1 Nodes '{}' \
-		"any(x['name'] == '$1' and x['state'] == 'up' and not x['blocked'] and x['free'] > 250 << 20 for x in r['nodes'])"
-}
-# What a machine's init does to a program of that name.
-signal_all() { # NODE SIGNAL NAME
-	# shellcheck disable=SC2016 # expanded in the node
-	on "$1" sh -c 'for p in /proc/[0-9]*; do [ "$(cat "$p/comm")" != "$2" ] || kill -"$1" "${p#/proc/}"; done' sh "$2" "$3" 2>/dev/null
-}
+# shellcheck source=tests/lib/holders.sh
+. "$(dirname "$0")/../../lib/holders.sh"
+
 refusals() { grep -c "process $1 (python3) stays on" "$dir/n1/log"; }
 refused_again() { [ "$(refusals "$1")" -gt "$2" ]; }
 
-export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
-up 3
-godwit sandbox memory n1 400M || { echo "no-room.sh: no control group for memory here; skipped"; exit 77; }
-godwit sandbox memory n2 400M
-godwit sandbox memory n3 400M
-expect_soon "the nodes are small" n1 Nodes '{}' 'sum(x["state"] == "up" and x["memory"] == 400 << 20 for x in r["nodes"]) == 3'
+small_nodes 3
+configure n1 "[node]" "checkpoint-directory = /dev/shm"
 order n3 block
 hold bystander n1 -u nobody
 holds bystander 160 # leaves room for one of the next two, with or without sanitizers

@@ -30,6 +30,7 @@
 #include "guest/memory/map.h"
 #include "guest/task/nice.h"
 #include "guest/move/postcopy.h"
+#include "guest/move/spill.h"
 #include "guest/move/precopy.h"
 #include "guest/task/procfs.h"
 #include "guest/memory/shared_objects.h"
@@ -169,6 +170,18 @@ HANDLER(actions_told, "actions")
 HANDLER(fork_pidfd_told, "pidfd")
 HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
+HANDLER(spill_announce, "spilled")
+HANDLER(spill_kept, "kept")
+
+int spill_tell(struct agent *a)
+{
+	return 0;
+}
+
+void spill_resumes(struct agent *a)
+{
+}
+
 HANDLER(arrive_hello, "hello")
 HANDLER(arrive_go, "go")
 HANDLER(heartbeat_answer, "pong")

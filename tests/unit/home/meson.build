@@ -1,6 +1,7 @@
 # The shepherd is a program; its files are tested one at a time, with the test in the place of the others.
 home = '../../../src/home'
-foreach t, sources : {'end' : [home / 'core/end.c'], 'link' : [home / 'core/link.c', home / 'messages.c', home / 'move/freeze_guest.c'], 'step' : [home / 'step.c']}
+foreach t, sources : {'end' : [home / 'core/end.c'], 'link' : [home / 'core/link.c', home / 'messages.c', home / 'move/freeze_guest.c'], 'step' : [home / 'step.c'],
+    'schedule' : [home / 'checkpoint/schedule.c']}
   test('home-' + t, executable('test_home_' + t, 'test_' + t + '.c', sources,
     dependencies : [image_dep, syscalls_dep, cmocka_dep]),
     suite : 'unit', timeout : 30)

@@ -26,6 +26,7 @@
 #include "home/move/postcopy.h"
 #include "../../../src/home/step.h"
 #include "home/core/tty_notice.h"
+#include "home/core/undo.h"
 #include "home/task/preexec.h"
 
 static struct {
@@ -139,6 +140,10 @@ void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_
 }
 
 void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
+{
+}
+
+void undo_end(struct shepherd *s)
 {
 }
 

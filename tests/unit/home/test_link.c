@@ -29,9 +29,11 @@
 #include "home/core/partial_io.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
+#include "home/move/spill.h"
 #include "home/task/procfs.h"
 #include "home/memory/shared_objects.h"
 #include "home/core/stats.h"
+#include "home/core/undo.h"
 #include "home/signal/signals.h"
 #include "home/memory/dedup.h"
 #include "home/loan/signals.h"
@@ -65,6 +67,11 @@ void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
 {
 	(void)reason;
 	deputy_lost(s, why);
+}
+
+void host_lost(struct shepherd *s, unsigned reason, const char *why)
+{
+	deputy_lost_for(s, reason, why);
 }
 
 int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struct err *e)
@@ -230,6 +237,10 @@ UNUSED(int, link_fd, const struct link *l)
 UNUSED(const char *, link_found_at, const struct link *l, uint16_t *port)
 UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e)
 UNUSED(uint64_t, heartbeat_patience_ns, const struct shepherd *s)
+UNUSED(uint64_t, heartbeat_wait_ns, const struct shepherd *s)
+UNUSED(int, undo_set_masks, struct shepherd *s, uint64_t besides)
+UNUSED(bool, spill_is_wanted, struct shepherd *s)
+UNUSED(int, spill_told, struct shepherd *s, const uint8_t *body, size_t n)
 UNUSED(int, postcopy_watch, struct shepherd *s)
 UNUSED(bool, deputy_ends, const struct shepherd *s)
 UNUSED(bool, deputy_obeys_end, struct shepherd *s)
@@ -240,6 +251,8 @@ UNUSED(void, exclusive_shm_attend, struct shepherd *s)
 	void name(__VA_ARGS__) \
 	{                      \
 	}
+NOTHING(link_replay, struct link *l)
+NOTHING(undo_note_effect, struct shepherd *s, enum effect effect, const char *detail)
 NOTHING(heartbeat_begin, struct shepherd *s)
 NOTHING(heartbeat_soon, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "home/checkpoint/checkpoint.h"
+#include "home/checkpoint/disk.h"
 #include "home/loan/loans.h"
 #include "home/messages.h"
 #include "home/dispatch.h"
@@ -21,6 +23,7 @@
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/move/retry.h"
+#include "home/move/spill.h"
 #include "../../../src/home/step.h"
 #include "home/task/preexec.h"
 #include "../../../src/wire/reasons.h"
@@ -187,6 +190,40 @@ void loop_remove(struct loop_watch *w)
 }
 
 static struct deputy one, two, *threads[] = {&one, &two};
+
+bool disk_has_signal(const struct shepherd *s)
+{
+	return false;
+}
+
+void disk_wake(struct shepherd *s)
+{
+	fail();
+}
+
+bool spill_is_due(const struct shepherd *s)
+{
+	return false;
+}
+
+void spill_round(struct shepherd *s)
+{
+	fail();
+}
+
+bool checkpoint_is_due(const struct shepherd *s)
+{
+	return false;
+}
+
+void checkpoint_take(struct shepherd *s)
+{
+	fail();
+}
+
+void checkpoints_before_sleep(struct shepherd *s)
+{
+}
 
 static struct shepherd *away(size_t threads_n)
 {

@@ -140,7 +140,7 @@ static void check_placed(struct guest *g, const struct made *m, const uint64_t p
 		const struct sysc_arg *a = i < m->row->detail->nargs ? sysc_arg_of(m->row, m->c, i) : NULL;
 		const uint8_t *local, *before;
 
-		if (!a || !sysc_arg_is_memory(a)) {
+		if (!a || !sysc_arg_is_memory(a) || !m->args[i]) { /* a case may be for a null pointer */
 			assert_true(placed[i] == m->args[i]);
 			continue;
 		}

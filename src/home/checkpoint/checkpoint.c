@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Takes checkpoints: FREEZE, the image goes into a file, RESUME. core/undo.c then knows for how long one holds.
+ * Promise: the last one is kept until the next is whole; one that fails costs the process only time. godwitd hears of
+ * an effect before that is made. Must not: take one while the process has to move, or while its effects go on.
+ */
+#include "checkpoint.h"
+#include "home/core/deputy.h"
+#include "home/core/undo.h"
+#include "home/loan/loans.h"
+#include "home/move/next_host.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/move/relay.h"
+#include "home/move/spill.h"
+#include "home/task/threads.h"
+#include "image_file.h"
+#include "safety.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "base/clock.h"
+#include "base/freezer.h"
+#include "base/log.h"
+#include "wire/reasons.h"
+
+#define QUIET_NS (20 * NSEC_PER_MSEC) /* without an effect, before one is taken */
+#define LOOK_NS NSEC_PER_SEC /* while one holds, or the credit grows */
+#define HEARD_NS (5 * NSEC_PER_SEC) /* a host that has been silent for longer would not give its image */
+#define AFTER_FAILURE_NS (10 * NSEC_PER_SEC)
+
+static void drop_files(struct checkpoints *c)
+{
+	link_free(take_ptr(c->last.file));
+	link_free(take_ptr(c->next));
+}
+
+static void on_effect(struct shepherd *s)
+{
+	struct checkpoints *c = s->checkpoints;
+	uint64_t now = clock_mono_ns();
+
+	schedule_note_ended(&c->schedule, now, now - s->undo->taken_ns);
+	loop_remove(take_ptr(c->timer));
+	c->due = false;
+	safety_tell(s);
+	link_free(take_ptr(c->last.file));
+}
+
+struct checkpoints *checkpoints_new(struct undo *undo, int (*say)(struct shepherd *s, struct buf *b))
+{
+	struct checkpoints *c = calloc(1, sizeof(*c));
+
+	if (c)
+		c->say = say;
+	undo->ended = on_effect;
+	return c;
+}
+
+void checkpoints_begin(struct shepherd *s)
+{
+	struct checkpoints *c = s->checkpoints;
+
+	drop_files(c);
+	*c = (struct checkpoints){.say = c->say};
+}
+
+void checkpoint_drop(struct shepherd *s)
+{
+	undo_end(s);
+	drop_files(s->checkpoints);
+	s->checkpoints->due = false;
+	s->checkpoints->untold = true;
+}
+
+/* ---- godwitd ----------------------------------------------------------------------------------------------------- */
+
+/* start_time counts sleep, too. */
+static uint64_t born_ns(const struct shepherd *s)
+{
+	uint64_t age_ns = clock_boot_ns() - MIN(clock_boot_ns(), s->start_time * clock_tick_ns()),
+		 now = clock_mono_ns();
+
+	return now - MIN(now, age_ns);
+}
+
+int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	struct checkpoints *c = s->checkpoints;
+	struct wire_helper_checkpoints m;
+
+	if (wire_helper_checkpoints_decode(&m, body, n) < 0 || m.percent > CHECKPOINT_PERCENT_MAX)
+		return -EPROTO;
+	c->schedule.percent = m.percent;
+	c->schedule.born_ns = born_ns(s);
+	c->schedule.paid_ns = MAX(c->schedule.paid_ns, m.paid_ns);
+	c->schedule.not_before_ns = 0;
+	(void)!wire_str_copy(s->directory, sizeof(s->directory), m.directory);
+	s->options = m.options;
+	c->heard = c->untold = true;
+	loop_remove(take_ptr(c->timer));
+	return 0;
+}
+
+int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->checkpoints->ordered = true;
+	return 0;
+}
+
+void checkpoints_daemon_gone(struct shepherd *s)
+{
+	s->checkpoints->heard = s->checkpoints->ordered = s->checkpoints->answers = false;
+}
+
+/* ---- when -------------------------------------------------------------------------------------------------------- */
+
+static bool has_host(const struct shepherd *s)
+{
+	return s->link && s->state == SHEPHERD_RUNS && !shepherd_on_disk(s);
+}
+
+static bool can_be_taken(const struct shepherd *s)
+{
+	return has_host(s) && shepherd_may_stop_guest(s) && !postcopy_under_way(s) &&
+	       clock_mono_ns() < s->heard_ns + HEARD_NS;
+}
+
+bool checkpoint_is_due(const struct shepherd *s)
+{
+	const struct checkpoints *c = s->checkpoints;
+
+	return (c->ordered && shepherd_on_disk(s)) || ((c->ordered || (c->due && !undo_is_idle(s))) && can_be_taken(s));
+}
+
+/* 0: never. A closed file that we keep would keep its file system busy. */
+static uint64_t next_ns(const struct shepherd *s)
+{
+	const struct checkpoints *c = s->checkpoints;
+	uint64_t ns;
+
+	if (!c->schedule.percent || !has_host(s) || spill_is_on(s))
+		return 0;
+	ns = schedule_next_ns(&c->schedule, schedule_cost_ns(&c->schedule, s->rss, s->postcopy->speed.told_mib));
+	return undo_holds(s) && !s->undo->keeps_closed ? MAX(ns, schedule_renewal_ns(&c->schedule, s->undo->taken_ns))
+						       : ns;
+}
+
+static void on_timer(void *arg)
+{
+	struct shepherd *s = arg;
+	struct checkpoints *c = s->checkpoints;
+	uint64_t next;
+
+	c->timer = NULL;
+	undo_look(s);
+	next = next_ns(s);
+	c->due = next && next <= clock_mono_ns() && !undo_is_idle(s);
+}
+
+void checkpoints_before_sleep(struct shepherd *s)
+{
+	struct checkpoints *c = s->checkpoints;
+
+	if (!c->timer && has_host(s) && (c->schedule.percent || undo_holds(s))) {
+		uint64_t now = clock_mono_ns(), next = next_ns(s);
+		bool ripe = next && next <= now;
+
+		if (undo_is_idle(s))
+			c->due = false;
+		if (ripe && undo_is_idle(s))
+			undo_watch(s);
+		c->timer = loop_add_timer(s->loop, ripe ? now + QUIET_NS : MIN(next ?: UINT64_MAX, now + LOOK_NS),
+					  on_timer, s);
+		safety_note_plan(s, next);
+	}
+	if (c->untold)
+		safety_tell(s);
+}
+
+/* ---- taking one -------------------------------------------------------------------------------------------------- */
+
+/* All stands. What else home knows of the process would not be what belongs to the image later. */
+static int prepare_deputies(struct shepherd *s, struct err *e)
+{
+	int r = loans_prepare_deputy(s->threads[0]);
+
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
+		if (s->threads[i]->part.bytes || deputy_is_held(s->threads[i]))
+			return err_set(e, -EAGAIN, "it was in the midst of a write or of a signal");
+		r = tracee_mask_all(&s->threads[i]->t);
+	}
+	if (r == 0 && s->late_errors)
+		return err_set(e, -EAGAIN, "one of its writes has failed, and it does not know that yet");
+	return r < 0 ? err_set(e, r, "its task at home does not stop: %s", strerror(-r)) : 0;
+}
+
+static int take_image(struct shepherd *s, struct err *e)
+{
+	struct checkpoints *c = s->checkpoints;
+	int r = shepherd_stop_guest(s, WIRE_FREEZE, e);
+
+	if (r < 0)
+		return r;
+	r = image_file_receive(s, c->next, e);
+	if (r == 0)
+		r = prepare_deputies(s, e);
+	if (r == 0) {
+		link_free(c->last.file);
+		c->last = (struct checkpoint){c->next, s->rss, s->cpu_us, s->cpu_sys_us};
+		c->next = NULL;
+		link_replay(c->last.file);
+		r = undo_begin(s, e);
+	}
+	shepherd_resume_guest(s);
+	return r;
+}
+
+static int take_and_pay(struct shepherd *s, struct err *e)
+{
+	struct checkpoints *c = s->checkpoints;
+	uint64_t begun = clock_mono_ns(), now;
+	int r;
+
+	if (spill_is_on(s))
+		return err_set(e, -EBUSY, "%s", reason_sentence(REASON_SPILLS));
+	if (freezer_holds(s->pid))
+		return err_set(e, -EBUSY, FREEZER_WORDS);
+	r = image_file_open(s->directory, s->rss, &c->next, e);
+	if (r < 0)
+		return r;
+	r = take_image(s, e);
+	now = clock_mono_ns();
+	schedule_note_taken(&c->schedule, now, now - begun, s->rss);
+	if (r == 0)
+		log_debug("process %d: checkpoint of %.1f MB in %.1f ms", s->pid,
+			  (double)link_bytes_sent(c->last.file) / 1e6, (double)(now - begun) / 1e6);
+	return r;
+}
+
+void checkpoint_take(struct shepherd *s)
+{
+	struct checkpoints *c = s->checkpoints;
+	struct err e = {0};
+
+	c->due = false;
+	if (!shepherd_on_disk(s) && take_and_pay(s, &e) < 0) {
+		if (strcmp(c->failure, e.text) != 0)
+			log_info("process %d gets no checkpoint: %s", s->pid, e.text);
+		c->schedule.not_before_ns = clock_mono_ns() + (e.code == -EAGAIN ? LOOK_NS : AFTER_FAILURE_NS);
+	}
+	(void)snprintf(c->failure, sizeof(c->failure), "%s", e.text);
+	link_free(take_ptr(c->next));
+	if (!undo_holds(s))
+		checkpoint_drop(s);
+	loop_remove(take_ptr(c->timer));
+	c->answers = c->ordered;
+	c->ordered = false;
+	c->untold = true;
+}

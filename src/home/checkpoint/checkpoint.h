@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An image of the guest in a file at home, to which it goes back if its host is lost: docs/checkpoints.md. */
+#ifndef GODWIT_HOME_CHECKPOINT_H
+#define GODWIT_HOME_CHECKPOINT_H
+
+#include "home/core/undo.h"
+#include "schedule.h"
+
+/* What the process was when its image was taken. */
+struct checkpoint {
+	struct link *file; /* NULL: there is none */
+	uint64_t rss, cpu_us, cpu_sys_us;
+};
+
+/* Only this folder writes it. */
+struct checkpoints {
+	int (*say)(struct shepherd *s, struct buf *b); /* to godwitd */
+	struct schedule schedule;
+	struct checkpoint last; /* it holds as long as undo_holds() */
+	struct link *next; /* the file that is being written; NULL: none */
+	struct loop_watch *timer;
+	bool due; /* by the schedule */
+	bool ordered; /* by godwitd, which waits for the answer */
+	bool heard; /* godwitd wants HELPER_SAFETY */
+	bool untold; /* it has yet to get the last one */
+	bool answers; /* that is the answer to its order */
+	uint64_t next_ns; /* as it was told, */
+	enum effect effect; /* and this */
+	char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
+};
+
+struct checkpoints *checkpoints_new(struct undo *undo,
+				    int (*say)(struct shepherd *s, struct buf *b)); /* NULL: out of memory */
+void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a child's */
+int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINTS */
+int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT */
+void checkpoints_daemon_gone(struct shepherd *s);
+bool checkpoint_is_due(const struct shepherd *s);
+void checkpoint_take(struct shepherd *s); /* STEP_CHECKPOINT */
+void checkpoints_before_sleep(struct shepherd *s); /* plans the next one, and tells godwitd what has changed */
+void checkpoint_drop(struct shepherd *s); /* none holds any more, without an effect */
+
+#endif

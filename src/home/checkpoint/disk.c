@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The file stands in for a host: it gives the image at each FREEZE, and drops all else (link_replay()). So the process
+ * comes home from there, or goes on to a host, as any guest does.
+ * Promise: signals that end or stop the process act at once. Must not: bring it home for another signal where it does
+ * not fit; that waits in the kernel, blocked, until the process runs somewhere.
+ */
+#include "disk.h"
+#include "checkpoint.h"
+#include "home/cache/cache.h"
+#include "home/core/deputy.h"
+#include "home/core/heartbeat.h"
+#include "home/core/link.h"
+#include "home/loan/loans.h"
+#include "home/memory/unmapped.h"
+#include "home/move/leave.h"
+#include "home/move/next_host.h"
+#include "home/move/postcopy.h"
+#include "home/move/precopy.h"
+#include "home/move/relay.h"
+#include "home/move/retry.h"
+#include "home/move/spill.h"
+#include "home/signal/signals.h"
+#include "home/move/room.h"
+#include "home/task/threads.h"
+#include "image_file.h"
+
+#include "base/clock.h"
+#include "wire/reasons.h"
+
+void disk_replace_host(struct shepherd *s, struct link *file)
+{
+	struct link *host = s->link;
+
+	loop_remove(take_ptr(s->link_watch));
+	shepherd_kill_guest(host);
+	link_free(host);
+	s->link = file;
+	link_replay(file);
+	(void)strcpy(s->host, HOST_DISK);
+	heartbeat_end(s);
+	next_host_drop_all(s);
+	s->postcopy->drop |= s->precopy->kept;
+	postcopy_forget(s);
+	precopy_forget(s);
+	unmapped_forget(s);
+	cache_let_go(s);
+	retry_forget(s);
+	if (!threads_signal_held(s))
+		retry_drop_wish(s);
+}
+
+static int freeze_guest(struct shepherd *s, struct err *e)
+{
+	struct checkpoints *c = s->checkpoints;
+	int r = spill_all(s, e);
+
+	if (r == 0)
+		r = shepherd_stop_guest(s, WIRE_FREEZE, e);
+	if (r < 0)
+		return r;
+	r = image_file_receive(s, c->next, e);
+	if (r < 0) {
+		shepherd_resume_guest(s);
+		return r;
+	}
+	r = loans_prepare_deputy(s->threads[0]);
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
+		r = tracee_mask_all(&s->threads[i]->t);
+	if (r < 0)
+		deputy_lost(s, "the process makes no call");
+	undo_note_masks(s);
+	s->move_bytes = link_bytes_sent(c->next);
+	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
+	disk_replace_host(s, take_ptr(c->next));
+	checkpoint_drop(s);
+	shepherd_resume_guest(s);
+	if (postcopy_drop(s) < 0)
+		deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
+}
+
+int disk_freeze(struct shepherd *s, struct err *e)
+{
+	struct checkpoints *c = s->checkpoints;
+	int r = s->host[0] ? 0 : shepherd_may_leave(s, false, e);
+
+	if (r == 0)
+		r = image_file_open(s->directory, s->host[0] ? s->rss : s->facts.dirty_bytes, &c->next, e);
+	if (r == 0)
+		r = s->host[0] ? freeze_guest(s, e) : shepherd_leave_for_file(s, &c->next, e);
+	link_free(take_ptr(c->next));
+	c->untold = true;
+	return r;
+}
+
+bool disk_has_signal(const struct shepherd *s)
+{
+	return shepherd_on_disk(s) && threads_signal_held(s);
+}
+
+void disk_wake(struct shepherd *s)
+{
+	uint64_t later = 0;
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		r = deputy_stop(d);
+		if (r == 0)
+			r = tracee_mask_all(&d->t);
+		later |= (d->t.saved_mask ^ d->image_mask) | (d->signal ? 1ULL << (d->held.si_signo - 1) : 0);
+		if (r == 0)
+			r = signals_put_back(d);
+	}
+	if (r == 0)
+		r = undo_set_masks(s, later | s->facts.sig_caught);
+	retry_drop_signal(s);
+	if (r < 0 || deputy_idle_all(s) < 0)
+		deputy_lost(s, "a signal cannot be kept for later");
+	room_evicted(s, REASON_THAWED);
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The file that holds an image of the process. */
+#ifndef GODWIT_HOME_IMAGE_FILE_H
+#define GODWIT_HOME_IMAGE_FILE_H
+
+#include "home/core/shepherd.h"
+
+int image_file_open(const char *directory, uint64_t bytes, struct link **ret,
+		    struct err *e) _must_check_; /* core/disk_file.h */
+/* The host gives its image, which is read to its end whatever becomes of the file. */
+int image_file_receive(struct shepherd *s, struct link *file, struct err *e) _must_check_;
+
+#endif

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What godwitd hears about checkpoints. */
+#ifndef GODWIT_HOME_SAFETY_H
+#define GODWIT_HOME_SAFETY_H
+
+#include "home/core/shepherd.h"
+
+void safety_tell(struct shepherd *s); /* HELPER_SAFETY; if godwitd is busy, it remains untold */
+void safety_note_plan(struct shepherd *s, uint64_t next_ns); /* that may be news */
+void safety_tell_went_back(struct shepherd *s, uint64_t repeated_ns, const char *why);
+
+#endif

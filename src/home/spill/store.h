@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Where the spilled pages of a process lie: in a file at home, and for speed in the memory of keepers. */
+#ifndef GODWIT_HOME_STORE_H
+#define GODWIT_HOME_STORE_H
+
+#include <sys/types.h>
+
+#include "base/cleanup.h"
+#include "wire/wire.h"
+
+struct store_keeper {
+	pid_t pid; /* 0: the place is free */
+	int sock;
+	uint64_t bytes, most;
+};
+
+/* Only store.c writes it. */
+struct store {
+	int fd;
+	uint64_t size, unwritten; /* bytes; of those, how many the disk has not been asked to write */
+	struct store_keeper keepers[SPILL_KEEPERS_MAX];
+	uint8_t *kept_by; /* for each segment: 1 + the place of its keeper, or 0 */
+};
+
+struct store *store_new(int fd); /* takes over the file. NULL: out of memory */
+void store_free(struct store *s); /* its keepers end */
+int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n) _must_check_;
+int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n) _must_check_;
+void store_trim(struct store *s, uint64_t size);
+int store_order_keeper(struct store *s, pid_t pid, uint64_t most) _must_check_; /* as in HELPER_KEEPER */
+bool store_spread(struct store *s, uint8_t *buffer,
+		  size_t room); /* copies one segment to a keeper. False: none is due */
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Would a process survive the death of its host? Its shepherd knows: docs/checkpoints.md. */
+#ifndef GODWIT_NODE_SAFETY_H
+#define GODWIT_NODE_SAFETY_H
+
+#include <jansson.h>
+#include "base/err.h"
+#include "node/core/settings.h"
+#include "wire/wire.h"
+
+struct helper;
+struct loop_watch;
+struct request;
+struct tracked;
+
+struct safety { /* a shepherd's */
+	char told[SETTINGS_TEXT_MAX + 10]; /* the settings that it has got */
+	bool known; /* else it is of a version without checkpoints, or has yet to speak */
+	bool safe;
+	uint64_t taken_ns, bytes, next_ns; /* as in HELPER_SAFETY */
+	char why[ERR_TEXT_MAX];
+	struct request *waits; /* for a checkpoint; NULL: nobody does */
+	struct loop_watch *deadline;
+};
+
+void safety_heard(struct helper *h, const struct wire_helper_safety *m);
+void safety_end(struct helper *h); /* the shepherd has gone */
+void safety_order(struct tracked *t, struct request *req); /* a checkpoint; answers as the method Checkpoint */
+void safety_json(const struct tracked *t, json_t *to); /* adds `safe` and `safety` for one that has a host */
+
+#endif
