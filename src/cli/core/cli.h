@@ -48,7 +48,7 @@ struct cli_verb {
 	bool hidden;
 };
 
-#define CLI_OPTIONS_MAX 16
+#define CLI_OPTIONS_MAX 24
 
 /* A parsed command line. All pointers lead into argv or into the table. */
 struct cli {

@@ -381,8 +381,13 @@ void method_register(struct request *req)
 	wish = home ? "" : node ? node : treat == TREAT_ALONE || treat == TREAT_IO ? "" : "best";
 	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
 		wish = "";
-	if ((protection.options & RUN_SPILL) && !strcmp(wish, "best") && homecoming_roomiest(n, 0, "", roomiest))
+	if ((protection.options & RUN_SPILL) && (!n->keys || !strcmp(wish, "best"))) {
+		if (!homecoming_roomiest(n, 0, "", roomiest)) {
+			req_refuse(req, REASON_NODE_FULL, "only a guest can spill, and no other node takes one");
+			return;
+		}
 		wish = roomiest;
+	}
 	if (protection.options & RUN_SPILL) /* no size is a reason to wait */
 		waiting = (struct waiting){.now = true};
 	drop_outer_claim(t);

@@ -181,6 +181,26 @@ while not may_pass():
                 assert not g.is_safe(), 'it was called safe'
 
 
+def semaphore(y: Yard) -> None:
+    '''A wait is woken while the host is silent. That takes nothing: the process looks at the word again.'''
+    text = '''
+import multiprocessing
+s = multiprocessing.Semaphore(0)
+if not os.fork():
+    while not os.path.exists('post'): time.sleep(0.01)
+    s.release(); os._exit(0)
+stage(); arrive(); print(s.acquire())'''
+    with Staged(y, text) as g:
+        other = g.p.descendants()[1]
+        g.step()
+        g.until('it waits, and is safe', lambda: not y.checkpoint(g.pid) and not y.pump(0.2) and g.is_safe())
+        os.kill(y.helpers(g.pid)[1], signal.SIGSTOP)
+        os.mkdir(f'{g.dir}/post')
+        g.until('the other has posted', lambda: not promises.lives(other))
+        g.survives()
+        assert g.finish() == (0, b'True\n')
+
+
 def lock(y: Yard) -> None:
     '''No copy of a descriptor keeps a lock.'''
     with Staged(y, "f = open('in0'); fcntl.flock(f, fcntl.LOCK_EX); stage(); f.close(); os.getsid(0); stage()", files=WORDS) as g:
@@ -260,5 +280,5 @@ def cannot_go_back(y: Yard) -> None:
 
 staged.main({**{f'harmless {name}': functools.partial(harmless, text=text) for name, text in HARMLESS.items()},
              **{f'on-the-way {to}': functools.partial(on_the_way, to=to) for to in ('home', 'h2')},
-             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, lock, unmount,
+             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, lock, unmount,
                             interrupt, private, full_disk, cannot_go_back)})

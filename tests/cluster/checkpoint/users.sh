@@ -63,7 +63,7 @@ expect "the view of top and the page has it" n1 Cluster '{}' "{p['pid']: p.get('
 godwit sandbox net cut n2 >/dev/null
 shows default "has been silent for .*checkpoint"
 shows default "n2 is lost: .*goes back to its checkpoint, and repeats .* of work. What it has printed"
-shows repeats "goes back to its checkpoint"
+shows repeats "n2 is lost: .*goes back to its checkpoint"
 has "the log says how much" "it repeats" "$(on n1 godwit log "$plain")"
 is "the other still waits" n2 "$(place n1 "$piped")"
 godwit sandbox net heal n2 >/dev/null
@@ -77,6 +77,6 @@ on_terminal node ""
 is_called "the node's setting counts" True ""
 godwit sandbox kill n1 daemon
 godwit sandbox kill n2 all
-shows node "goes back to its checkpoint"
+shows node "n2 is lost: .*goes back to its checkpoint"
 ends_right node
 result

@@ -30,6 +30,11 @@ store() { expect_soon "$1" n1 Why "{\"pid\":$pid}" "'spill' in r and (lambda s, 
 export GODWIT_FAULT_FILE=$work/faults
 : >"$work/faults"
 small_nodes 4
+for node in n2 n3 n4; do order $node block; done
+expect_soon "no node takes guests" n1 Nodes '{}' "sum(x['blocked'] for x in r['nodes']) == 3"
+says "then its user is told" 0 "only a guest can spill" on n1 godwit run --spill true
+for node in n2 n3 n4; do order $node unblock; done
+for node in n2 n3 n4; do open_for_guests $node; done
 hold bystander n1 -u nobody
 holds bystander 100
 spiller job 800

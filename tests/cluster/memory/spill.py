@@ -139,7 +139,13 @@ libc.memset(ctypes.byref(ctypes.c_char.from_buffer(m)), 1, len(m)); stage()"""
 
 
 def fork(y: Yard) -> None:
-    text = 'm = filled(96); stage()\ntry: os.fork()\nexcept OSError as e: print(e.strerror)\nstage()\nif not os.fork(): show(m); os._exit(0)\nos.wait(); show(m)'
+    text = """
+m = filled(96); stage()
+try: os.fork()
+except OSError as e: print(e.strerror)
+stage()
+if not os.fork(): show(m); os._exit(0)
+os.wait(); show(m)"""
     with spilled(y, text) as g:
         g.step()
         y.send(f'budget {g.pid} {1 << 30}')

@@ -71,6 +71,8 @@ CASES = {
     'guest-call': [('call', 1, LOST, LOST)],
     # Needs a program that maps files: mapped.py has it; or a big one: big.py.
     'guest-map': [], 'guest-postcopy': [], 'shep-drop': [],
+    # Or a checkpoint, or spilled pages: the folder checkpoint and spill.py have them.
+    'shep-checkpoint': [], 'shep-go-back': [], 'shep-cut': [], 'shep-spill': [],
     # Or one that forks: family.py has them.
     'shep-fork': [], 'shep-birth': [], 'guest-fork': [], 'guest-track': [],
     # One that guards pages: confined.py; that gets signals in its calls: signals.py.

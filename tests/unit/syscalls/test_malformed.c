@@ -168,7 +168,7 @@ static void check_applied(struct guest *g, const struct made *m, const uint8_t *
 			       a->kind == ARG_FDSET || a->kind == ARG_CAPS;
 		size_t off = m->args[i] - GUEST_BASE;
 
-		if (!sysc_arg_is_memory(a))
+		if (!sysc_arg_is_memory(a) || !m->args[i])
 			continue;
 		if (a->kind == ARG_MSG_OUT || a->kind == ARG_MSG_KEPT || a->kind == ARG_MMSG_IN) {
 			/* Pointers stay the guest's own, the rest comes from the kernel. */
