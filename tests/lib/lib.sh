@@ -170,10 +170,10 @@ let_end() {
 	: >"$work/$1/stop"
 	ended "$1"
 }
-# configure NODE LINE...: replaces its configuration
-configure() {
+# set_config NODE LINE...: replaces its configuration
+set_config() {
 	# shellcheck disable=SC2016 # expanded in the node
-	on "$1" sh -c 'shift; printf "%s\n" "$@" >/run/godwit-state/godwit.conf && godwit node reload' sh "$@" >/dev/null || bad "$1 does not take its configuration"
+	on "$1" sh -c 'shift; printf "%b\n" "$@" >/run/godwit-state/godwit.conf && godwit node reload' sh "$@" >/dev/null || bad "$1 does not take its configuration"
 }
 place() { call "$1" Where "{\"pid\":$2}" --print node 2>/dev/null; }
 

@@ -11,7 +11,8 @@
 #include "cli.h"
 
 #define WORD_MAX 32
-#define COMMON_BASE 1000 /* getopt values: index of an option, or this + index of a common one */
+#define OWN_BASE 256 /* getopt values above all letters: this + index of an option, */
+#define COMMON_BASE 1000 /* or this + index of a common one */
 
 unsigned cli_distance(const char *a, const char *b)
 {
@@ -132,7 +133,7 @@ static void build_tables(const struct cli_verb *v, struct getopt_tables *t)
 			const struct cli_option *o = &list[i];
 
 			t->longs[l++] = (struct option){o->name, o->arg ? required_argument : no_argument, NULL,
-							(pass ? COMMON_BASE : 0) + CLI_OPTIONS_MAX + i};
+							(pass ? COMMON_BASE : OWN_BASE) + i};
 			if (o->letter) {
 				t->shorts[s++] = o->letter;
 				if (o->arg)
@@ -149,11 +150,11 @@ static int letter_value(const struct cli_verb *v, int letter)
 {
 	for (int i = 0; v->options && v->options[i].name; i++) {
 		if (v->options[i].letter == letter)
-			return CLI_OPTIONS_MAX + i;
+			return OWN_BASE + i;
 	}
 	for (int i = 0; cli_common_options[i].name; i++) {
 		if (cli_common_options[i].letter == letter)
-			return COMMON_BASE + CLI_OPTIONS_MAX + i;
+			return COMMON_BASE + i;
 	}
 	return -1;
 }
@@ -221,17 +222,17 @@ static int parse_options(struct cli *cx, int argc, char **argv, struct err *e)
 		if (c == ':')
 			return err_set(e, -EINVAL, "%s: an option needs an argument; see godwit %s --help", v->name,
 				       v->name);
-		if (c > ' ' && c < COMMON_BASE)
+		if (c < OWN_BASE)
 			c = letter_value(v, c);
 		if (c >= COMMON_BASE) {
-			const char *name = cli_common_options[c - COMMON_BASE - CLI_OPTIONS_MAX].name;
+			const char *name = cli_common_options[c - COMMON_BASE].name;
 
 			if (strcmp(name, "help") == 0)
 				cx->help = true;
 			else
 				cx->at = optarg;
 		} else {
-			cx->values[c - CLI_OPTIONS_MAX] = optarg ? optarg : "";
+			cx->values[c - OWN_BASE] = optarg ? optarg : "";
 		}
 	}
 	cx->argc = all - optind;

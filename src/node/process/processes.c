@@ -374,6 +374,14 @@ static bool is_orphan(struct node *n, const struct sample_proc *p)
 	return p->ppid == 1 || (parent && parent->session != p->session);
 }
 
+/* Its mark is of another node on this machine, in a container or a sandbox; or it cannot move anyway. */
+static bool is_nested(pid_t pid)
+{
+	char ids[200];
+
+	return proc_read_status(pid, "NSpid", ids, sizeof(ids)) >= 0 && strchr(ids + strspn(ids, "\t"), '\t');
+}
+
 /* After system("worker &"), the shell in between is gone before any sample. The worker has the family's mark. */
 static void adopt_marked(struct node *n, struct sample_proc *p)
 {
@@ -384,7 +392,7 @@ static void adopt_marked(struct node *n, struct sample_proc *p)
 	if (p->mark_read || p->family || p->kernel)
 		return;
 	p->mark_read = true;
-	if (sample_is_unmovable(p->comm) || !family_mark_read(p->pid, &mark))
+	if (sample_is_unmovable(p->comm) || !family_mark_read(p->pid, &mark) || is_nested(p->pid))
 		return;
 	begins = !p->measured && !tracked_find(n, p->pid);
 	t = tracked_get(n, p->pid, NULL);

@@ -10,13 +10,12 @@ set -u
 
 g() { on -u games n1 env -i "PATH=$work:$PATH" "$@"; }
 counts() { [ "$(on -u "$1" n1 godwit nproc)" = "$2" ]; }
-configure() { on "$1" sh -c 'printf "$0" >/run/godwit-state/godwit.conf && godwit node reload' "$2" >/dev/null || bad "configuring $1"; }
 chmod 755 "$work"
 up 3 --cpus-per-node 1
 
 echo "# nproc"
 wait_for "all nodes count" 60 counts games 3
-configure n3 '[guests]\nusers = * !games\n'
+set_config n3 '[guests]\nusers = * !games\n'
 wait_for "but not one that refuses the user" 60 counts games 2
 has "which says why" "n3 takes no guests of user games" "$(g godwit nproc --json)"
 wait_for "it counts for another user" 60 counts man 3

@@ -72,7 +72,7 @@ hold one n1
 holds one 150
 hold two n1
 holds two 160
-configure n1 "[policy]" "usher-percent = 30"
+set_config n1 "[policy]" "usher-percent = 30"
 gets_to "the larger one is frozen" "(disk)"
 let_end one
 gets_to "and goes on after the other" n1

@@ -72,7 +72,7 @@ ends_right default
 ends_right repeats
 ends_right piped
 
-configure n1 "[node]" "checkpoints = 50%"
+set_config n1 "[node]" "checkpoints = 50%"
 on_terminal node ""
 is_called "the node's setting counts" True ""
 godwit sandbox kill n1 daemon

@@ -30,7 +30,7 @@ def show(*parts): print([hashlib.md5(p).hexdigest() for p in parts])
 PROGRAMS = {
     'python': """
 graph = {i: [(i * k) % 300000 for k in (3, 7)] for i in range(300000)}; stage()
-for _ in range(2): graph = {i: [k + 1 for k in v] for i, v in graph.items()}
+for v in graph.values(): v[0] += len(graph[v[1] % 1000])
 print(sum(map(sum, graph.values())))""",
     'numpy': """
 import numpy

@@ -54,11 +54,11 @@ else
 	echo "a file of /mfs is skipped: there is no /dev/fuse"
 fi
 
-configure n2 "[node]" "compress = no"
+set_config n2 "[node]" "compress = no"
 travels "to a host that says no" plain n1 move n2
 travels "from it" plain n2 move home
-configure n2 "[node]" "compress = yes"
-configure n1 "[node]" "compress = no"
+set_config n2 "[node]" "compress = yes"
+set_config n1 "[node]" "compress = no"
 travels "from a home that says no" plain n1 move n2
 is "the memory is always the same" 1 "$(sort -u "$work/job/out" | wc -l)"
 on n1 kill "$pid"

@@ -15,7 +15,7 @@ refusals() { grep -c "process $1 (python3) stays on" "$dir/n1/log"; }
 refused_again() { [ "$(refusals "$1")" -gt "$2" ]; }
 
 small_nodes 3
-configure n1 "[node]" "checkpoint-directory = /dev/shm"
+set_config n1 "[node]" "checkpoint-directory = /dev/shm"
 order n3 block
 hold bystander n1 -u nobody
 holds bystander 160 # leaves room for one of the next two, with or without sanitizers
