@@ -215,6 +215,7 @@ static int take_image(struct shepherd *s, struct err *e)
 		link_replay(c->last.file);
 		r = undo_begin(s, e);
 	}
+	shepherd_put_signals_back(s);
 	shepherd_resume_guest(s);
 	return r;
 }

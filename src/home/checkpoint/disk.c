@@ -61,6 +61,7 @@ static int freeze_guest(struct shepherd *s, struct err *e)
 		return r;
 	r = image_file_receive(s, c->next, e);
 	if (r < 0) {
+		shepherd_put_signals_back(s);
 		shepherd_resume_guest(s);
 		return r;
 	}

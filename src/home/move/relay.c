@@ -141,11 +141,15 @@ bool shepherd_may_stop_guest(const struct shepherd *s)
 
 int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
-	int r;
-
 	hand_over_signals(s);
 	s->lets_signal_in = false;
-	r = shepherd_freeze_guest(s, how, e);
+	return shepherd_freeze_guest(s, how, e);
+}
+
+static int stop_for_host(struct shepherd *s, struct err *e)
+{
+	int r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
+
 	return r == 0 && s->lets_signal_in ? take_home_for_signal(s, e) : r;
 }
 
@@ -164,6 +168,17 @@ static void resume_deputies(struct shepherd *s)
 		deputy_lost(s, "the deputy cannot be resumed");
 }
 
+void shepherd_put_signals_back(struct shepherd *s)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		struct deputy *d = s->threads[i];
+
+		if (d->signal && (tracee_mask_all(&d->t) < 0 || signals_put_back(d) < 0))
+			deputy_lost(s, "a signal cannot be kept for later");
+	}
+	retry_drop_signal(s);
+}
+
 void shepherd_resume_guest(struct shepherd *s)
 {
 	end_move(s);
@@ -176,7 +191,7 @@ void shepherd_resume_guest(struct shepherd *s)
 /* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
 int shepherd_let_stay(struct shepherd *s, struct err *e)
 {
-	int r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
+	int r = stop_for_host(s, e);
 
 	if (r < 0)
 		return r;
@@ -218,7 +233,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 	r = spill_is_on(s) && version < LINK_LOANS ? shepherd_refuse_version(s, "has spilled pages", e)
 						   : spill_all(s, e);
 	if (r == 0)
-		r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
+		r = stop_for_host(s, e);
 	if (r < 0)
 		return r;
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */

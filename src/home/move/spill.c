@@ -7,20 +7,16 @@
 #include "spill.h"
 #include "home/core/deputy.h"
 #include "home/core/disk_file.h"
-#include "freeze_guest.h"
 #include "home/core/link.h"
 #include "home/core/undo.h"
 #include "home/messages.h"
 #include "home/orders.h"
-#include "home/signal/signals.h"
 #include "home/spill/store.h"
 #include "home/step.h"
-#include "home/task/threads.h"
 #include "next_host.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "relay.h"
-#include "retry.h"
 
 #include <errno.h>
 #include <string.h>
@@ -145,18 +141,6 @@ static int receive_pages(struct shepherd *s, uint64_t *ret_bytes, struct err *e)
 		     : 0;
 }
 
-/* A signal that a deputy has met in the freeze would bring the process home. */
-static void put_signals_back(struct shepherd *s)
-{
-	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[i];
-
-		if (d->signal && (tracee_mask_all(&d->t) < 0 || signals_put_back(d) < 0))
-			deputy_lost(s, "a signal cannot be kept for later");
-	}
-	retry_drop_signal(s);
-}
-
 static int take_round(struct shepherd *s, enum wire_type how, uint64_t *ret_bytes, struct err *e)
 {
 	int r = spill_is_on(s) ? 0 : open_store(s, e);
@@ -165,13 +149,13 @@ static int take_round(struct shepherd *s, enum wire_type how, uint64_t *ret_byte
 	if (r == 0 && freezer_holds(s->pid))
 		r = err_reason(e, REASON_FROZEN, -EBUSY, FREEZER_WORDS);
 	if (r == 0)
-		r = shepherd_freeze_guest(s, how, e);
+		r = shepherd_stop_guest(s, how, e);
 	if (r < 0)
 		return r;
 	r = receive_pages(s, ret_bytes, e);
 	if (r == 0 && wire_spill_kept_encode(&(struct wire_spill_kept){0}, link_out(s->link)) < 0)
 		deputy_lost(s, "out of memory");
-	put_signals_back(s);
+	shepherd_put_signals_back(s);
 	shepherd_resume_guest(s);
 	if (postcopy_drop(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");

@@ -201,6 +201,18 @@ stage(); arrive(); print(s.acquire())'''
         assert g.finish() == (0, b'True\n')
 
 
+def signalled(y: Yard) -> None:
+    '''A signal that meets a checkpoint is handled once, and on the host.'''
+    with Staged(y, 'seen = []; signal.signal(signal.SIGUSR1, lambda *_: os.mkdir(f"seen{len(seen)}") or seen.append(1)); stage(); print(len(seen))') as g:
+        for i in range(60):
+            y.send(f'checkpoint {g.pid}')
+            y.pump(i % 10 / 10000)
+            os.kill(g.pid, signal.SIGUSR1)
+            y.wait_line(f'checkpoint {g.pid}')
+            g.until('its handler has run', lambda: os.path.exists(f'{g.dir}/seen{i}'))
+        assert not promises.trips(y, g.p) and g.finish() == (0, b'60\n')
+
+
 def lock(y: Yard) -> None:
     '''No copy of a descriptor keeps a lock.'''
     with Staged(y, "f = open('in0'); fcntl.flock(f, fcntl.LOCK_EX); stage(); f.close(); os.getsid(0); stage()", files=WORDS) as g:
@@ -280,5 +292,6 @@ def cannot_go_back(y: Yard) -> None:
 
 staged.main({**{f'harmless {name}': functools.partial(harmless, text=text) for name, text in HARMLESS.items()},
              **{f'on-the-way {to}': functools.partial(on_the_way, to=to) for to in ('home', 'h2')},
-             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, lock, unmount,
+             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, signalled,
+                            lock, unmount,
                             interrupt, private, full_disk, cannot_go_back)})

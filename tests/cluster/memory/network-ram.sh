@@ -21,7 +21,7 @@ while not os.path.exists(sys.argv[1] + "/stop"):
     time.sleep(0.2)
 print(right(chunks))'
 spiller() { # NAME MIB
-	start "$1" n1 godwit run --spill "$python" -IS -c "$big" "$work/$1" "$2"
+	start "$1" n1 -u games godwit run --spill "$python" -IS -c "$big" "$work/$1" "$2"
 	echo True >"$work/$1.want"
 	wait_for "$1 gets $2 MiB" 120 test -s "$work/$1/has"
 }
@@ -32,7 +32,7 @@ export GODWIT_FAULT_FILE=$work/faults
 small_nodes 4
 for node in n2 n3 n4; do order $node block; done
 expect_soon "no node takes guests" n1 Nodes '{}' "sum(x['blocked'] for x in r['nodes']) == 3"
-says "then its user is told" 0 "only a guest can spill" on n1 godwit run --spill true
+says "then it is refused" 125 "only a guest can spill" on n1 godwit run --spill true
 for node in n2 n3 n4; do order $node unblock; done
 for node in n2 n3 n4; do open_for_guests $node; done
 hold bystander n1 -u nobody
