@@ -28,6 +28,7 @@ openssl_dep = dependency('openssl', version : '>=3.0')
 zstd_dep = dependency('libzstd')
 jansson_dep = dependency('jansson')
 capng_dep = dependency('libcap-ng')
+seccomp_dep = dependency('libseccomp', version : '>=2.5.2')
 inih_dep = dependency('inih')
 # Linked in, as releases of one distribution have it under different names.
 fuse_dep = dependency('fuse3', version : '>=3.10', static : get_option('b_sanitize') == 'none')

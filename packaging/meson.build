@@ -32,6 +32,9 @@ install_subdir('../docs', install_dir : doc_dir, exclude_directories : ['man'])
 foreach helper : scdoc.found() ? ['shepherd', 'agent', 'execd', 'executor', 'files', 'opener', 'hook'] : []
   install_symlink('godwit-@0@.8'.format(helper), pointing_to : 'godwit-launcher.8', install_dir : get_option('mandir') / 'man8')
 endforeach
+foreach part : scdoc.found() ? ['keys', 'courier', 'metrics'] : []
+  install_symlink('godwit-@0@.8'.format(part), pointing_to : 'godwitd.8', install_dir : get_option('mandir') / 'man8')
+endforeach
 if scdoc.found()
   install_symlink('godwit-enrol.1', pointing_to : 'godwit.1', install_dir : get_option('mandir') / 'man1')
 endif

@@ -7,7 +7,7 @@ relative = 'import os, sys; print(os.path.relpath(*(os.path.join(sys.argv[1], p)
 to_helpers = run_command(python, '-c', relative, get_option('prefix'), helpers_dir, get_option('bindir'), check : true).stdout().strip()
 to_programs = run_command(python, '-c', relative, get_option('prefix'), get_option('bindir'), helpers_dir, check : true).stdout().strip()
 programs = {}
-foreach d : ['base', 'wire', 'link', 'syscalls', 'policy', 'image', 'home', 'guest', 'files', 'launch', 'node', 'sim', 'exec', 'client', 'sandbox', 'cli']
+foreach d : ['base', 'privilege', 'http', 'wire', 'link', 'keys', 'syscalls', 'policy', 'image', 'home', 'guest', 'files', 'launch', 'node', 'sim', 'exec', 'client', 'sandbox', 'cli']
   if fs.is_file(d / 'meson.build')
     subdir(d)
   endif

@@ -10,7 +10,7 @@ godwit-launcher, godwit-shepherd, godwit-agent, godwit-execd, godwit-executor, g
 
 # DESCRIPTION
 
-*godwit-launcher* is the only program of Godwit that stays root. It starts the other helpers when *godwitd*(8) asks, and accepts requests from
+*godwit-launcher* is the only program of Godwit that keeps all of root's rights. It starts the other helpers when *godwitd*(8) asks, and accepts requests from
 the daemon's user alone. You never start these helpers by hand:
 
 *godwit-shepherd*

@@ -2,7 +2,7 @@ godwitd(8)
 
 # NAME
 
-godwitd - the daemon of a node of a Godwit cluster
+godwitd, godwit-keys, godwit-courier, godwit-metrics - the daemon of a node of a Godwit cluster, and its parts
 
 # SYNOPSIS
 
@@ -16,6 +16,9 @@ answers *godwit*(1) on its control socket. It stays in the foreground and writes
 It starts as root to prepare its directories and sockets, and then becomes an ordinary user without any capability. *godwit-launcher*(8)
 does the privileged work for it, so no process moves unless that runs too. No data of moved processes passes through the daemon, and you
 can stop, upgrade and restart it while they run.
+
+Its child *godwit-keys* stays root, holds the private keys, and starts a *godwit-courier* when a node joins. *godwit-metrics* serves the
+metrics by HTTP. They end with the daemon.
 
 # OPTIONS
 
@@ -95,7 +98,7 @@ _/etc/godwit/godwit.conf_
 
 _/var/lib/godwit_
 	Keys, known nodes, settings that survive a restart, the _history_, and the loads of the last day (_day.json_). It belongs to the
-	daemon's user, with mode 0700.
+	daemon's user, with mode 0700, and the private keys in it to root.
 
 _/run/godwit_
 	The sockets: _control.sock_ for all users, and _helper.sock_, _exec.sock_ and _launcher.sock_ for Godwit's own programs.

@@ -1,7 +1,7 @@
 cli_sources = files(
   'complete.c', 'help.c', 'sim.c', 'verbs.c',
   'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/enrol.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
-    'admin/left.c', 'admin/node.c', 'admin/token.c',
+    'admin/left.c', 'admin/node.c', 'admin/renew_key.c', 'admin/token.c',
   'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
     'core/trace_watch.c',
   'exec/broker.c', 'exec/exec.c', 'exec/signals.c', 'exec/streams.c',
@@ -26,8 +26,8 @@ endforeach
 variables = custom_target('variables_built_in.c', input : ['../node/embed.py', '../../docs/variables.conf'], output : 'variables_built_in.c',
   capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'variables_built_in'])
 cli_lib = static_library('cli', web_page, variables, cli_sources,
-  include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
-cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
+  include_directories : src_inc, dependencies : [base_dep, http_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
+cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, http_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 # Linked statically it starts in two thirds of the time: much of what `godwit exec` takes, docs/measurements.md.
 static_pie = get_option('b_sanitize') == 'none' and cc.links('int main(void) { return 0; }',
   args : ['-fPIE', '-static-pie'], dependencies : [cli_jansson_dep, curses_dep], name : 'static-pie') ? ['-static-pie'] : []

@@ -369,7 +369,7 @@ const struct cli_verb cli_verbs[] = {
 		.examples = EXAMPLES({"godwit nproc", "as the width for xargs -P or mpirun -n"}),
 		.run = verb_nproc,
 	}, {
-		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS[:PORT] | forget NODE", .summary = "say what a node gives and takes",
+		.name = "node", .args = "stay|nostay|block|unblock|expel|drain|undrain|sleep|hold|wake|reload [NODE] | address [ADDRESS|auto] | meet ADDRESS[:PORT] | forget NODE | renew-key", .summary = "say what a node gives and takes",
 		.text = "stay: processes of this node are not moved away automatically. nostay: they are. block: no guests are taken. unblock: they are. "
 			"expel: block, and send home the guests that are here. drain: take the node out of service: guests leave, its own processes "
 			"come home, none goes or comes. undrain, unblock or the machine's next start end that. sleep, wake: the same around a suspension; "
@@ -381,6 +381,7 @@ const struct cli_verb cli_verbs[] = {
 			"that the machine gets. meet: when all nodes have got other addresses while they were apart, say where any other one is now.\n\n"
 			"forget: NODE is dead or stolen. Its key is worth nothing from then on, on all nodes, also on those that hear of it later; its processes and "
 			"guests end as when a node is lost. It comes back by a new token only.\n\n"
+			"renew-key: this node gets a new key, and the old one counts no more. Processes that are away, guests and commands go on.\n\n"
 			"When drain --wait is done, the machine can be switched off; else it says what is left, and why. Nothing comes home that does not fit there: it goes to another node, or stays, and drain --wait fails. A shutdown by systemd does it by itself.",
 		.options = OPTIONS({0, "wait", NULL, "drain, expel: return when nothing is left, and tell meanwhile what is"},
 			{0, "timeout", "TIME", "--wait: for at most this long, as 90s or 10m (default: 1m)"}, OPT_JSON),

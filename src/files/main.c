@@ -12,6 +12,8 @@
 #include <sys/prctl.h>
 #include "../base/log.h"
 #include "../base/prompt.h"
+#include "../privilege/own_filter.h"
+#include "../privilege/rights.h"
 #include "state.h"
 #include "tree.h"
 
@@ -62,6 +64,8 @@ static int serve(const char *run, const char *tree_dir, struct err *e)
 		log_warn("the cluster's files are not mounted, as %s is not empty", tree_dir);
 	else if (r == 0 && (r = tree_open(&tree, loop, run, tree_dir, e)) == 0)
 		log_info("the cluster's state is in %s, its files are in %s", dir, tree_dir);
+	if (r == 0 && own_filter_enter(OWN_FILES, e) < 0)
+		r = e->code;
 	if (r == 0)
 		r = loop_run(loop);
 	tree_close(&tree);
@@ -81,6 +85,10 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	prompt_hurry(&relaxed, false); /* what it does for users is no more urgent than they are */
+	if (rights_keep(OWN_FILES) < 0) {
+		log_error("its capabilities cannot be dropped");
+		return 1;
+	}
 	if (wait_for_turn(argv[2], &e) < 0 || serve(argv[2], argv[4], &e) < 0) {
 		log_error("%s", e.text);
 		return 1;

@@ -40,6 +40,7 @@
 #include "base/prompt.h"
 #include "base/oom.h"
 #include "base/zygote.h"
+#include "privilege/own_filter.h"
 
 static pid_t launcher;
 
@@ -120,6 +121,13 @@ static int end_protection(void)
 	return score ? oom_set(atoi(score)) : 0;
 }
 
+static void warm(void)
+{
+	link_warm();
+	own_filter_warm(OWN_AGENT);
+	own_filter_warm(OWN_INIT);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -128,7 +136,7 @@ int main(int argc, char **argv)
 	    .memfd = -1, .uffd = -1, .notify = -1, .pagemap = -1, .maps_fd = -1, .last_pid = -1, .run_dir = RUN_DIR};
 	int opt;
 
-	zygote_begin(&argc, &argv, link_warm);
+	zygote_begin(&argc, &argv, warm);
 	launcher = getppid();
 	log_open("godwit-agent", LOG_INFO_);
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {

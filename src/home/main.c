@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit-shepherd: started by the launcher for one process; ends when the process is home again or has ended.
- * Promise: it has the process's user, CAP_SYS_PTRACE, CAP_KILL, CAP_SYS_NICE, and for memory/leases.c CAP_LEASE and
- * CAP_CHECKPOINT_RESTORE, and nothing else before it reads the
+ * Promise: it has the process's user, and the capabilities and the filter of src/privilege, before it reads the
  * first byte of a peer. Must not: be started by hand.
  */
 #include "home/memory/exclusive_shm.h"
@@ -57,8 +56,9 @@
 #include "base/prompt.h"
 #include "base/zygote.h"
 #include "image/force.h"
-#include "image/rights.h"
 #include "link/link.h"
+#include "privilege/own_filter.h"
+#include "privilege/rights.h"
 #include "wire/reasons.h"
 
 #define ORDER_NS (30 * NSEC_PER_SEC)
@@ -89,9 +89,7 @@ static int become_user_of(pid_t pid)
 	if (prctl(PR_SET_KEEPCAPS, 1) < 0 || join_groups_of(pid) < 0 || setresgid(gids[0], gids[0], gids[0]) < 0 ||
 	    setresuid(uids[0], uids[0], uids[0]) < 0)
 		return -errno;
-	/* Without the last three it is scheduled less promptly, and fewer files are known not to be written. */
-	return rights_keep(RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL) | RIGHT(CAP_SYS_NICE) | RIGHT(CAP_LEASE) |
-			   RIGHT(CAP_CHECKPOINT_RESTORE));
+	return rights_keep(OWN_SHEPHERD);
 }
 
 /* Only a process that waits for this one needs it at home whatever that takes. */
@@ -198,17 +196,24 @@ static int run_shepherd(struct shepherd *s)
 	return loop_run(s->loop) < 0;
 }
 
+static void warm(void)
+{
+	link_warm();
+	own_filter_warm(OWN_SHEPHERD);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, NULL, 'r'}, {"pid", required_argument, NULL, 'p'}, {0}};
 	static struct shepherd s = {.run_dir = RUN_DIR, .directory = DIRECT_TEMPORARY_DIR};
 	struct proc_stat st;
+	struct err e = {0};
 	int opt, r;
 
 	if (argc == 2 && !strcmp(argv[1], KEEPER_ARGUMENT))
 		return keeper_main();
-	zygote_begin(&argc, &argv, link_warm);
+	zygote_begin(&argc, &argv, warm);
 	log_open("godwit-shepherd", LOG_INFO_);
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (opt == 'r') {
@@ -248,5 +253,7 @@ int main(int argc, char **argv)
 		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "the shepherd cannot become the process's user: %s",
 			     strerror(-r));
 	(void)prctl(PR_SET_DUMPABLE, 0);
+	if (own_filter_enter(OWN_SHEPHERD, &e) < 0)
+		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "%s", e.text);
 	return run_shepherd(&s);
 }

@@ -24,5 +24,5 @@ home_sources = files(
 )
 programs += {'godwit-shepherd' : {
   'sources' : home_sources,
-  'deps' : [image_dep, syscalls_dep, link_dep, capng_dep],
+  'deps' : [image_dep, syscalls_dep, link_dep],
   'link_args' : ['-Wl,-z,now']}} # all its functions are found once, by the zygote

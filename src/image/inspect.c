@@ -22,6 +22,7 @@
 #include "../base/overcommit.h"
 #include "../base/rlimits.h"
 #include "../base/threads.h"
+#include "../privilege/own_filter.h"
 #include "../wire/reasons.h"
 #include "alone.h"
 #include "at_home.h"
@@ -112,18 +113,40 @@ static uint64_t number_of(pid_t pid, const char *name)
 	return proc_read_status(pid, name, text, sizeof(text)) < 0 ? UINT64_MAX : strtoull(text, NULL, 10);
 }
 
-/* All processes of a container, or of WSL, have the same seccomp filters. Those do not confine, as the deputy makes the
- * forwarded calls under them. /proc shows only a count, so it has to equal init's and ours. A process that entered by
- * nsenter(1) may reach that count with a filter of its own; without privilege, it has then set no_new_privs. */
-static bool has_own_filter(const char *status)
+/* Such as spilled-pages, which a shepherd starts. */
+static bool runs_our_program(pid_t pid)
 {
-	uint64_t filters = number(status, "Seccomp_filters", 10);
+	struct stat ours, theirs;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/exe", pid);
+	return stat("/proc/self/exe", &ours) == 0 && stat(path, &theirs) == 0 && ours.st_dev == theirs.st_dev &&
+	       ours.st_ino == theirs.st_ino;
+}
+
+/* As it began. The first process of a container may be godwitd, which adds one. */
+static uint64_t filters_of_init(void)
+{
+	struct proc_stat st;
+
+	return number_of(1, "Seccomp_filters") - (proc_read_stat(1, &st) == 0 && !strcmp(st.comm, "godwitd"));
+}
+
+/* All processes of a container, or of WSL, have the same seccomp filters. Those do not confine, as the deputy makes the
+ * forwarded calls under them. /proc shows only a count, so it has to equal init's and the one that we began with. A
+ * process that entered by nsenter(1) may reach that count with a filter of its own; without privilege, it has then set
+ * no_new_privs. */
+static bool has_own_filter(pid_t pid, const char *status)
+{
+	uint64_t filters = number(status, "Seccomp_filters", 10), ours;
 
 	if (!number(status, "Seccomp", 10))
 		return false;
-	return !filters || filters != number_of(1, "Seccomp_filters") ||
-	       filters != number_of(getpid(), "Seccomp_filters") ||
-	       number(status, "NoNewPrivs", 10) > number_of(getpid(), "NoNewPrivs");
+	ours = number_of(getpid(), "Seccomp_filters");
+	if (filters == ours && runs_our_program(pid))
+		return false;
+	return !filters || filters != filters_of_init() || filters != ours - own_filter_is_on() ||
+	       number(status, "NoNewPrivs", 10) > own_filter_found_no_new_privs();
 }
 
 /* A shepherd traces a process at home only until a call has ended: src/home/move/linger.c. */
@@ -185,7 +208,7 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 	take_signals(x, text);
 	x->inner_pid = pid;
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
-	if (has_own_filter(text))
+	if (has_own_filter(pid, text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
 	if (may_hide(text, pid))
 		add(x, REASON_NOT_DUMPABLE, "it can change its user or group ids, and then nobody could look at it");
@@ -235,10 +258,10 @@ static ino_t namespace_of(pid_t tid, const char *name)
 	return stat(path, &st) < 0 ? 0 : st.st_ino;
 }
 
-/* Then it has given back what it shared. */
+/* Then it has given back what it shared. The figures of the whole process would be a sum over all its threads. */
 static bool is_ending(pid_t tid, struct proc_stat *st)
 {
-	return proc_read_stat(tid, st) < 0 || (st->flags & PROC_EXITING);
+	return proc_read_thread_stat(tid, tid, st) < 0 || (st->flags & PROC_EXITING);
 }
 
 /* unshare(2) and setns(2) have these two take effect at the next fork(). A pid namespace that has no process yet has no
@@ -397,7 +420,7 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 	check_tracer(x, (pid_t)number(text, "TracerPid", 10));
 	if (st.flags & PROC_IO_WORKER)
 		add(x, REASON_THREADS, "its thread %d is one that the kernel has made for io_uring", tid);
-	if (has_own_filter(text))
+	if (has_own_filter(tid, text))
 		add(x, REASON_SECCOMP, "it has a system-call filter of its own");
 	for (size_t i = 0; i < ARRAY_SIZE(same); i++) {
 		const char *a = field(main_status, same[i]), *b = field(text, same[i]);

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
-#include "jobs.h"
+#include "quotas.h"
 #include "shares.h"
 
 #define CHILDREN_MAX 4096
@@ -95,7 +95,7 @@ static void sweep_groups(void *arg)
 {
 	struct launcher *l = arg;
 
-	int jobs = jobs_sweep(&l->jobs), guests = group_remove(&l->memory), commands = shares_sweep(&l->commands);
+	int jobs = quotas_sweep(&l->jobs), guests = group_remove(&l->memory), commands = shares_sweep(&l->commands);
 
 	l->sweep = NULL;
 	if (guests == 0)

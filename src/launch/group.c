@@ -12,6 +12,7 @@
 #include "base/cgroup.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "base/threads.h"
 #include "base/units.h"
 
 #define TEXT_MAX (256 * 1024) /* of /proc/self/mounts */
@@ -148,6 +149,25 @@ void group_spare(const struct group *g)
 	(void)snprintf(keeper, sizeof(keeper), "%s/../keeper", g->dir);
 	if (g->unit)
 		(void)setxattr(keeper, OOMD_OMIT, "1", 1, 0);
+}
+
+/* A fork is over before the move, or its child begins in the new group. */
+int group_take_tree(const struct group *g, pid_t pid)
+{
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = pid};
+	char procs[600], text[16];
+	int r;
+
+	(void)snprintf(procs, sizeof(procs), "%s/cgroup.procs", g->dir);
+	(void)snprintf(text, sizeof(text), "%d", pid);
+	r = file_write(procs, text, strlen(text));
+	for (pid_t tid; r == 0 && (tid = thread_walk_next(&threads));) {
+		_cleanup_fclose_ FILE *children = proc_open_children(pid, tid);
+
+		for (pid_t child; (child = proc_next_child(children));)
+			(void)!group_take_tree(g, child); /* it may have ended */
+	}
+	return r;
 }
 
 int group_remove(const struct group *g)

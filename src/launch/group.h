@@ -42,6 +42,8 @@ int group_make(const struct group *g, const char *controller, struct err *e) _mu
  * oomd_fetch_cgroup_oom_preference() in systemd. Every supported kernel takes the mark from the group's owner; version
  * 1 has no oomd. */
 void group_spare(const struct group *g);
+/* Puts the process into it, with all its descendants. -errno for the process itself. */
+int group_take_tree(const struct group *g, pid_t pid) _must_check_;
 /* Removes it. -EBUSY: somebody lives in it. */
 int group_remove(const struct group *g);
 

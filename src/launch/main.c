@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit-launcher: the one program of Godwit that stays root. It starts shepherds, agents and users' helpers for
- * godwitd, and ends them. Promise: only the daemon's user may connect; it can ask only for what requests.c lists;
- * helpers live on when the launcher ends. Must not: read a byte that came over the network.
+ * godwit-launcher: the one program of Godwit that keeps all of root's rights. It starts shepherds, agents and users'
+ * helpers for godwitd, and ends them. Promise: only the daemon's user may connect; it can ask only for what requests.c
+ * lists; helpers live on when the launcher ends. Must not: read a byte that came over the network.
  */
 #include <errno.h>
 #include <pwd.h>
@@ -21,7 +21,7 @@
 #include "base/sock.h"
 #include "base/units.h"
 #include "children.h"
-#include "jobs.h"
+#include "quotas.h"
 #include "memory.h"
 #include "requests.h"
 #include "shares.h"
@@ -180,14 +180,14 @@ static int run_launcher(struct launcher *l, struct err *e)
 	if (geteuid() == 0 && group_find(&l->commands, "cpu", "godwit-commands", l->run, e) < 0)
 		log_warn("users of other nodes do not share the processors equally: %s", e->text);
 	if (geteuid() == 0 && group_find(&l->jobs, "cpu", "godwit-guests", l->run, e) < 0)
-		log_warn("guests are not held to what their job may use: %s", e->text);
+		log_warn("no limit holds for the processors of a guest, a user or a job: %s", e->text);
 	e->code = 0;
 	if (l->memory.v2 && !l->memory.unit && strstr(l->memory.dir, ".service"))
 		log_warn(UNIT_GUESTS " is not there: no limit or share of a unit holds for guests and commands of "
 				     "other nodes (docs/operate.md)");
 	/* a launcher before us may have left some */
 	(void)!shares_sweep(&l->commands);
-	(void)!jobs_sweep(&l->jobs);
+	(void)!quotas_sweep(&l->jobs);
 	if (group_remove(&l->memory) == -EBUSY)
 		patience_begin(&l->patience, l->loop, &l->memory);
 	prompt_raise_daemon();
@@ -202,7 +202,7 @@ static int run_launcher(struct launcher *l, struct err *e)
 static void launcher_free(struct launcher *l)
 {
 	patience_end(&l->patience);
-	(void)!jobs_sweep(&l->jobs);
+	(void)!quotas_sweep(&l->jobs);
 	(void)!group_remove(&l->memory);
 	(void)!shares_sweep(&l->commands);
 	loop_remove(l->sweep);

@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/quota.h"
 #include "base/sock.h"
+#include "privilege/own_filter.h"
 #include "wire/direct.h"
 #include "wire/wire.h"
 #include "user.h"
@@ -95,6 +96,7 @@ static bool serve_request(void)
 
 int main(int argc, char **argv)
 {
+	struct err e = {0};
 	int r;
 
 	log_open("godwit-opener", LOG_INFO_);
@@ -109,6 +111,10 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	(void)prctl(PR_SET_DUMPABLE, 0);
+	if (own_filter_drop_and_enter(OWN_OPENER, &e) < 0) {
+		log_error("guests of %s get no direct files: %s", argv[1], e.text);
+		return 1;
+	}
 	while (serve_request())
 		;
 	return 0;

@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "children.h"
 #include "io.h"
-#include "jobs.h"
+#include "quotas.h"
 #include "memory.h"
 #include "shares.h"
 
@@ -226,20 +226,39 @@ static int decode_limit(struct order *o, const uint8_t *body, size_t n)
 	int r = wire_launch_limit_decode(&m, body, n);
 
 	if (r == 0)
-		*o = (struct order){.id = m.id, .pid = m.pid, .cpu_milli = m.cpu_milli};
-	return r < 0 ? r : wire_str_copy(o->job, sizeof(o->job), m.job);
+		*o = (struct order){.id = m.id, .pid = m.pid, .quotas.job_milli = m.cpu_milli};
+	return r < 0 ? r : wire_str_copy(o->quotas.job, sizeof(o->quotas.job), m.job);
+}
+
+static int decode_bound(struct order *o, const uint8_t *body, size_t n)
+{
+	struct wire_launch_bound m;
+	int r = wire_launch_bound_decode(&m, body, n);
+
+	if (r == 0)
+		*o = (struct order){.id = m.id,
+				    .pid = m.pid,
+				    .quotas = {.user = m.user,
+					       .user_milli = m.user_milli,
+					       .job_milli = m.job_milli,
+					       .guest_milli = m.guest_milli}};
+	return r < 0 ? r : wire_str_copy(o->quotas.job, sizeof(o->quotas.job), m.job);
 }
 
 static int check_limit(struct client *c, const struct order *o, struct err *e)
 {
-	if (!o->job[0] || o->job[strspn(o->job, "0123456789abcdef")])
+	const char *job = o->quotas.job;
+
+	if ((!job[0] && !o->pid) || job[strspn(job, "0123456789abcdef")])
 		return err_set(e, -EINVAL, "a job's name has hexadecimal digits");
 	return o->pid ? check_kill(c, o, e) : 0;
 }
 
 static pid_t do_limit(struct client *c, const struct order *o, struct err *e)
 {
-	int r = jobs_limit(&c->launcher->jobs, o->job, o->cpu_milli, (pid_t)o->pid, e);
+	const struct group *all = &c->launcher->jobs;
+	int r = o->pid ? quotas_hold(all, &o->quotas, (pid_t)o->pid, e)
+		       : quotas_change_job(all, o->quotas.job, o->quotas.job_milli, e);
 
 	return r < 0 ? r : (pid_t)o->pid;
 }
@@ -295,6 +314,7 @@ static const struct request {
     {WIRE_LAUNCH_HOOK, decode_hook, check_hook_of, do_hook},
     {WIRE_LAUNCH_KILL, decode_kill, check_kill, do_kill},
     {WIRE_LAUNCH_LIMIT, decode_limit, check_limit, do_limit},
+    {WIRE_LAUNCH_BOUND, decode_bound, check_limit, do_limit},
     {WIRE_LAUNCH_CALLS, .question = count_calls},
 };
 

@@ -9,6 +9,7 @@
 
 #include "wire/wire.h"
 #include "launcher.h"
+#include "quotas.h"
 
 /* What a request has in it; the other fields are 0. */
 struct order {
@@ -16,8 +17,7 @@ struct order {
 	int64_t pid;
 	uid_t uid;
 	char user[65];
-	char job[17];
-	uint32_t cpu_milli;
+	struct quotas quotas;
 	struct wire_launch_hook hook; /* leads into the request */
 	int fd; /* that came with it; -1: none */
 };

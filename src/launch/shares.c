@@ -10,27 +10,9 @@
 #include "base/cleanup.h"
 #include "base/file.h"
 
-/* It runs already, and may have forked. A fork is over before the move, or its child begins in the new group. */
-static int move_with_children(const char *procs, pid_t pid)
-{
-	_cleanup_fclose_ FILE *children = NULL;
-	char text[16];
-	int r;
-
-	(void)snprintf(text, sizeof(text), "%d", pid);
-	r = file_write(procs, text, strlen(text));
-	if (r < 0)
-		return r;
-	children = proc_open_children(pid, pid);
-	while ((pid = proc_next_child(children)))
-		(void)move_with_children(procs, pid); /* it may have ended */
-	return 0;
-}
-
 int shares_enter(const struct group *all, uid_t uid, pid_t pid, struct err *e)
 {
 	struct group g = {.v2 = all->v2};
-	char procs[600];
 	int shares, r;
 
 	if (snprintf(g.dir, sizeof(g.dir), "%s-%u", all->dir, uid) >= (int)sizeof(g.dir))
@@ -39,9 +21,8 @@ int shares_enter(const struct group *all, uid_t uid, pid_t pid, struct err *e)
 	if (shares < 0 && shares != -ENOTSUP)
 		return shares;
 	/* Also without shares: what holds for the group above it holds for its members. */
-	(void)snprintf(procs, sizeof(procs), "%s/cgroup.procs", g.dir);
-	r = move_with_children(procs, pid);
-	return r < 0 ? err_set(e, r, "%s does not take process %d: %s", procs, pid, strerror(-r)) : shares;
+	r = group_take_tree(&g, pid);
+	return r < 0 ? err_set(e, r, "%s does not take process %d: %s", g.dir, pid, strerror(-r)) : shares;
 }
 
 /* Is it the name of a user's group: that of all, and a number? */

@@ -193,3 +193,12 @@ int keys_fingerprint_of(const char *ca_cert, char ret[KEYS_FINGERPRINT_SIZE], st
 		(void)snprintf(ret + 2 * i, 3, "%02x", hash[i]);
 	return 0;
 }
+
+bool keys_public_of(const char *cert, uint8_t ret[static LINK_KEY_SIZE])
+{
+	_cleanup_x509_ X509 *x = tls_read_cert(cert);
+	bool ok = x && tls_cert_key(x, ret);
+
+	ERR_clear_error();
+	return ok;
+}

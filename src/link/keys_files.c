@@ -9,6 +9,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -18,6 +19,7 @@
 #include "tls.h"
 
 #define PEM_MAX (64U << 10)
+#define NEXT_CERT "node.crt.next" /* while the key is renewed */
 
 struct keys {
 	struct keys_pair ca;
@@ -74,27 +76,28 @@ static int is_member(const char *dir, struct err *e)
 	return errno == ENOENT ? 0 : err_set(e, -errno, "cannot look for %s: %s", p.text, strerror(errno));
 }
 
-static int load_into(struct keys *k, const char *dir, struct err *e)
+static int load_into(struct keys *k, const char *dir, const struct link_signer *signer, struct err *e)
 {
 	_cleanup_(keys_pair_release) struct keys_pair node = {0};
 	int r = read_text(&k->ca.cert, dir, "ca.crt", e);
 
-	if (r == 0)
+	if (r == 0 && !signer)
 		r = read_text(&k->ca.key, dir, "ca.key", e);
 	if (r == 0)
 		r = read_text(&node.cert, dir, "node.crt", e);
-	if (r == 0)
+	if (r == 0 && !signer)
 		r = read_text(&node.key, dir, "node.key", e);
 	if (r == 0)
 		r = keys_fingerprint_of(k->ca.cert, k->fingerprint, e);
 	if (r == 0)
-		r = link_identity_new(&k->identity, k->ca.cert, node.cert, node.key, e);
-	if (r == 0 && !tls_cert_key(SSL_CTX_get0_certificate(k->identity->ctx), k->public))
+		r = signer ? link_identity_new_outside(&k->identity, k->ca.cert, node.cert, *signer, e)
+			   : link_identity_new(&k->identity, k->ca.cert, node.cert, node.key, e);
+	if (r == 0 && !keys_public_of(node.cert, k->public))
 		r = err_set(e, -EINVAL, "the node's certificate has no Ed25519 key");
 	return r;
 }
 
-int keys_load(struct keys **ret, const char *dir, struct err *e)
+static int load(struct keys **ret, const char *dir, const struct link_signer *signer, struct err *e)
 {
 	struct keys *k;
 	int r = is_member(dir, e);
@@ -104,13 +107,79 @@ int keys_load(struct keys **ret, const char *dir, struct err *e)
 	k = calloc(1, sizeof(*k));
 	if (!k)
 		return err_set(e, -ENOMEM, "out of memory");
-	r = load_into(k, dir, e);
+	r = load_into(k, dir, signer, e);
 	if (r < 0) {
 		keys_free(k);
 		return r;
 	}
 	*ret = k;
 	return 0;
+}
+
+int keys_load(struct keys **ret, const char *dir, struct err *e)
+{
+	return load(ret, dir, NULL, e);
+}
+
+int keys_load_public(struct keys **ret, const char *dir, struct link_signer signer, struct err *e)
+{
+	return load(ret, dir, &signer, e);
+}
+
+int keys_make_private(const char *dir, struct err *e)
+{
+	static const char *const files[] = {"ca.key", "node.key"};
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(files); i++) {
+		_cleanup_(keys_pair_release) struct keys_pair read = {0};
+		struct path p;
+		struct stat st;
+
+		r = path_of(&p, dir, files[i], e);
+		if (r < 0 || (stat(p.text, &st) == 0 && st.st_uid == geteuid() && !(st.st_mode & 077)))
+			continue;
+		r = read_text(&read.key, dir, files[i], e);
+		if (r == 0)
+			r = write_text(dir, files[i], read.key, 0600, e);
+	}
+	return r;
+}
+
+static bool belong_together(const struct keys_pair *p)
+{
+	X509 *cert = tls_read_cert(p->cert);
+	EVP_PKEY *key = tls_read_key(p->key);
+	bool ok = cert && key && X509_check_private_key(cert, key) == 1;
+
+	X509_free(cert);
+	EVP_PKEY_free(key);
+	ERR_clear_error();
+	return ok;
+}
+
+void keys_recover(const char *dir)
+{
+	_cleanup_(keys_pair_release) struct keys_pair node = {0};
+	struct path next, cert;
+
+	if (path_of(&next, dir, NEXT_CERT, NULL) < 0 || path_of(&cert, dir, "node.crt", NULL) < 0 ||
+	    read_text(&node.cert, dir, NEXT_CERT, NULL) < 0 || read_text(&node.key, dir, "node.key", NULL) < 0)
+		return;
+	if (belong_together(&node))
+		(void)rename(next.text, cert.text); /* keys_load() finds out */
+	else
+		(void)unlink(next.text);
+}
+
+int keys_renew(const char *dir, const struct keys_pair *node, struct err *e)
+{
+	int r = write_text(dir, NEXT_CERT, node->cert, 0644, e);
+
+	if (r == 0)
+		r = write_text(dir, "node.key", node->key, 0600, e);
+	keys_recover(dir);
+	return r;
 }
 
 int keys_join(const char *dir, const struct keys_pair *ca, const char *name, struct err *e)
@@ -147,7 +216,7 @@ int keys_init(const char *dir, const char *name, struct err *e)
 
 int keys_forget(const char *dir, struct err *e)
 {
-	static const char *const files[] = {"node.key", "node.crt", "ca.key", "ca.crt"};
+	static const char *const files[] = {"node.key", "node.crt", NEXT_CERT, "ca.key", "ca.crt"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		struct path p;

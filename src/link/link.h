@@ -39,6 +39,14 @@ int link_identity_load(struct link_identity **ret, const char *ca_path, const ch
 /* The same from terminated texts. */
 int link_identity_new(struct link_identity **ret, const char *ca_pem, const char *cert_pem, const char *key_pem,
 		      struct err *e) _must_check_;
+/* Signs n bytes with a private key that another process holds. 0 or -errno. */
+#define LINK_SIGNATURE_SIZE 64
+struct link_signer {
+	int (*sign)(void *arg, const void *p, size_t n, uint8_t ret[static LINK_SIGNATURE_SIZE]);
+	void *arg;
+};
+int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
+			      struct link_signer signer, struct err *e) _must_check_;
 const char *link_identity_name(const struct link_identity *id); /* of the node, as its certificate says it */
 void link_identity_free(struct link_identity *id); /* NULL is legal; links made with it go on */
 

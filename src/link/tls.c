@@ -147,12 +147,11 @@ bool tls_cert_key(X509 *x, uint8_t ret[static LINK_KEY_SIZE])
 	return EVP_PKEY_get_raw_public_key(X509_get0_pubkey(x), ret, &n) == 1 && n == LINK_KEY_SIZE;
 }
 
-int link_identity_new(struct link_identity **ret, const char *ca_pem, const char *cert_pem, const char *key_pem,
-		      struct err *e)
+/* Frees cert and key. */
+static int make_identity(struct link_identity **ret, const char *ca_pem, X509 *cert, EVP_PKEY *key, struct err *e)
 {
 	struct link_identity *id = calloc(1, sizeof(*id));
-	X509 *ca = tls_read_cert(ca_pem), *cert = tls_read_cert(cert_pem);
-	EVP_PKEY *key = tls_read_key(key_pem);
+	X509 *ca = tls_read_cert(ca_pem);
 	int r;
 
 	if (id)
@@ -173,6 +172,20 @@ int link_identity_new(struct link_identity **ret, const char *ca_pem, const char
 	}
 	*ret = id;
 	return 0;
+}
+
+int link_identity_new(struct link_identity **ret, const char *ca_pem, const char *cert_pem, const char *key_pem,
+		      struct err *e)
+{
+	return make_identity(ret, ca_pem, tls_read_cert(cert_pem), tls_read_key(key_pem), e);
+}
+
+int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
+			      struct link_signer signer, struct err *e)
+{
+	X509 *cert = tls_read_cert(cert_pem);
+
+	return make_identity(ret, ca_pem, cert, cert ? tls_outside_key(cert, signer) : NULL, e);
 }
 
 static int read_pem(const char *path, char **ret, size_t *ret_len, struct err *e)

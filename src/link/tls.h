@@ -35,4 +35,7 @@ int tls_error(struct err *e, const char *what);
 X509 *tls_read_cert(const char *pem);
 EVP_PKEY *tls_read_key(const char *pem);
 
+/* outside_key.c: the private key of that certificate, for signing only. The caller frees; NULL: none can be made. */
+EVP_PKEY *tls_outside_key(X509 *cert, struct link_signer signer);
+
 #endif

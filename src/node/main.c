@@ -2,12 +2,12 @@
 /*
  * godwitd: one node of a cluster.
  * Promise: it may be killed and started anew at any time; nothing moves or ends by that. Must not: keep a privilege
- * once its sockets and directories are there, nor see a guest's data.
+ * once its sockets, its directories and godwit-keys are there, nor see a private key or a guest's data.
  */
-#include <cap-ng.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <grp.h>
 #include <pwd.h>
 #include <signal.h>
@@ -69,10 +69,14 @@
 #include "node/balance/speed.h"
 #include "node/core/state.h"
 #include "node/report/explain.h"
-#include "node/cluster/token.h"
+#include "node/cluster/renewal.h"
+#include "node/core/key_monitor.h"
 #include "node/report/trial.h"
+#include "privilege/own_filter.h"
+#include "privilege/rights.h"
 
 #define SAMPLE_NS NSEC_PER_SEC
+#define NOBODY 65534
 
 /* ---- membership ------------------------------------------------------------------------------------------------- */
 
@@ -81,7 +85,7 @@ int node_enter(struct node *n, struct err *e)
 	int r = 0;
 
 	if (!n->keys)
-		r = keys_load(&n->keys, n->cfg.state_dir, e);
+		r = key_monitor_load(n, e);
 	if (r == 0)
 		r = members_load(n, e);
 	if (r < 0)
@@ -107,7 +111,7 @@ void node_exit(struct node *n)
 	start_queue_free(n);
 	exec_free(n);
 	clients_forget(n);
-	tokens_free(n);
+	renewal_free(n);
 	peers_close(n);
 	members_forget(n);
 	keys_free(take_ptr(n->keys));
@@ -126,7 +130,7 @@ int node_enter_new(struct node *n, struct err *e)
 	if (r == 0)
 		return 0;
 	node_exit(n);
-	(void)!keys_forget(n->cfg.state_dir, NULL);
+	(void)!key_monitor_forget(n, NULL);
 	state_forget(n);
 	n->stay = stay;
 	n->blocked = blocked;
@@ -220,10 +224,10 @@ static int find_user(struct node *n, struct passwd **ret, struct err *e)
 	return 0;
 }
 
-/* A state directory that is root's, with what lies in it: it was made just now, or somebody has given all of it to root
- * since, as systemd does at each start with a StateDirectory=. A file that has a second name somewhere is none of ours.
- */
-static int give_state(const char *path, const struct passwd *pw)
+/* The state directory, with the files of its former owner. That is root if it was made just now, or if somebody has
+ * given all of it to root, as systemd does at each start with a StateDirectory=. It is nobody on a node that had no
+ * user godwit. A file that has a second name somewhere is none of ours. */
+static int give_state(const char *path, uid_t former, const struct passwd *pw)
 {
 	const struct dirent *entry;
 	DIR *dir = opendir(path);
@@ -231,8 +235,10 @@ static int give_state(const char *path, const struct passwd *pw)
 	int fd;
 
 	while (dir && (entry = readdir(dir))) {
+		if (former == 0 && fnmatch("*.key", entry->d_name, 0) == 0)
+			continue;
 		fd = openat(dirfd(dir), entry->d_name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-		if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == 0 && st.st_nlink == 1)
+		if (fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == former && st.st_nlink == 1)
 			(void)!fchown(fd, pw->pw_uid, pw->pw_gid);
 		if (fd >= 0)
 			(void)close(fd);
@@ -255,14 +261,14 @@ static int prepare_dirs(const struct node *n, const struct passwd *pw, struct er
 		return err_set(e, r, "the directory %s cannot be made: %s", n->cfg.state_dir, strerror(-r));
 	if (pw && (lstat(n->cfg.state_dir, &st) < 0 || !S_ISDIR(st.st_mode)))
 		return err_set(e, -ENOTDIR, "%s is no directory", n->cfg.state_dir);
-	/* Only a directory that root has made is given away; in one that was given, files are the user's to make. */
-	if (pw && st.st_uid == 0 && pw->pw_uid != 0 && give_state(n->cfg.state_dir, pw) < 0)
+	/* In a directory that was given away, a file of root may be a private key under any name. */
+	if (pw && pw->pw_uid != 0 && (st.st_uid == 0 || st.st_uid == pw->pw_uid) &&
+	    give_state(n->cfg.state_dir, st.st_uid == 0 ? 0 : NOBODY, pw) < 0)
 		return err_set(e, -errno, "%s cannot be given to user %s", n->cfg.state_dir, pw->pw_name);
 	return 0;
 }
 
-/* From here on: another user with the groups that it was given, no capability in any set, and none to come by execve.
- */
+/* From here on: another user with the groups that it was given, and no capability in any set. */
 static int drop_privileges(const struct passwd *pw, struct err *e)
 {
 	int cap;
@@ -274,13 +280,21 @@ static int drop_privileges(const struct passwd *pw, struct err *e)
 	    (initgroups(pw->pw_name, pw->pw_gid) < 0 || setresgid(pw->pw_gid, pw->pw_gid, pw->pw_gid) < 0 ||
 	     setresuid(pw->pw_uid, pw->pw_uid, pw->pw_uid) < 0))
 		return err_set(e, -errno, "cannot become user %s: %s", pw->pw_name, strerror(errno));
-	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0)
-		return err_set(e, -errno, "no_new_privs: %s", strerror(errno));
-	capng_clear(CAPNG_SELECT_BOTH);
-	if (capng_apply(CAPNG_SELECT_CAPS) < 0)
+	if (rights_keep(OWN_DAEMON) < 0)
 		return err_set(e, -EPERM, "the capabilities cannot be dropped");
-	(void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* it holds the node's key */
+	(void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* it knows the keys of links and clients */
 	return 0;
+}
+
+/* From here on it can execute no program. */
+static int enter_filter(struct err *e)
+{
+	struct err why = {0};
+	int r = own_filter_enter(OWN_DAEMON, &why);
+
+	if (r > 0)
+		log_warn("%s", why.text);
+	return r < 0 ? err_set(e, r, "%s", why.text) : 0;
 }
 
 /* ---- start ------------------------------------------------------------------------------------------------------ */
@@ -297,7 +311,8 @@ static bool make_parts(struct node *n)
 		    (n->suspend = suspend_new()) && (n->trial = calloc(1, sizeof(*n->trial)));
 
 	if (made)
-		n->helper_fd = n->compress_fd = n->removed_fd = n->listen_fd = n->room->usage_fd = n->exec->fd = -1;
+		n->keys_fd = n->helper_fd = n->compress_fd = n->removed_fd = n->listen_fd = n->room->usage_fd =
+		    n->exec->fd = -1;
 	buf_init(&n->frame, 0);
 	return made;
 }
@@ -375,9 +390,11 @@ static int start_daemon(struct node *n, struct err *e)
 		return err_set(e, r, "out of memory");
 	prompt_raise_daemon(); /* it must answer, and send processes away, above all where there is too much to do */
 	(void)!oom_protect(); /* godwit doctor tells if it has none */
-	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 || drop_privileges(pw, e) < 0)
+	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 ||
+	    key_monitor_start(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
-	if (state_check_readable(n, e) < 0 || state_load(n, e) < 0 || watch_signals(n, e) < 0)
+	metrics_open(n);
+	if (enter_filter(e) < 0 || state_check_readable(n, e) < 0 || state_load(n, e) < 0 || watch_signals(n, e) < 0)
 		return e->code;
 	clients_load(n);
 	drain_load(n);
@@ -407,7 +424,6 @@ static int start_daemon(struct node *n, struct err *e)
 		return e->code;
 	if (n->keys)
 		state_load_peers(n);
-	metrics_open(n);
 	n->second = loop_add_timer(n->loop, n->started_ns + SAMPLE_NS, on_second, n);
 	return n->second ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
@@ -419,6 +435,7 @@ static void stop_daemon(struct node *n)
 	families_save_now(n);
 	control_free(n->control);
 	join_free(n);
+	renewal_free(n);
 	moves_free(n);
 	offers_free(n);
 	overview_free(n);
@@ -440,7 +457,7 @@ static void stop_daemon(struct node *n)
 	clients_free(n);
 	lookup_free(n);
 	members_free(n);
-	tokens_free(n);
+	key_monitor_stop(n);
 	policy_free(n->policy);
 	record_close(n);
 	keys_free(n->keys);

@@ -1,27 +1,27 @@
 node_sources = files(
   'api/methods.c', 'api/methods_cluster.c', 'api/methods_day.c', 'api/methods_exec.c', 'api/methods_history.c', 'api/methods_membership.c',
-    'api/methods_move.c', 'api/methods_process.c', 'api/processors.c', 'api/writes_lost.c',
+    'api/methods_move.c', 'api/methods_process.c', 'api/process_list.c', 'api/processors.c', 'api/writes_lost.c',
   'balance/exchange.c', 'balance/locality.c', 'balance/placement.c', 'balance/policy.c', 'balance/record.c', 'balance/returns.c',
     'balance/speed.c', 'balance/start_queue.c',
   'cluster/absent.c', 'cluster/address.c', 'cluster/clients.c', 'cluster/conns.c', 'cluster/join.c', 'cluster/members.c',
-    'cluster/nodeset.c', 'cluster/peer_calls.c', 'cluster/peers.c', 'cluster/questions.c', 'cluster/reach.c', 'cluster/token.c',
-    'cluster/token_text.c',
-  'core/compress.c', 'core/config.c', 'core/control.c', 'core/json.c', 'core/launcher.c', 'core/lookup.c', 'core/random.c',
-    'core/settings.c', 'core/state.c', 'core/users.c', 'core/words.c',
-  'host/admission.c', 'host/direct.c', 'host/drain.c', 'host/evict.c', 'host/exec.c', 'host/growth.c', 'host/guest_memory.c',
-    'host/memcg_event.c', 'host/offers.c',
+    'cluster/nodeset.c', 'cluster/peer_calls.c', 'cluster/peers.c', 'cluster/questions.c', 'cluster/reach.c', 'cluster/renewal.c',
+  'core/compress.c', 'core/config.c', 'core/control.c', 'core/json.c', 'core/key_monitor.c', 'core/launcher.c',
+    'core/lookup.c', 'core/random.c', 'core/settings.c', 'core/state.c', 'core/users.c', 'core/words.c',
+  'host/admission.c', 'host/bounds.c', 'host/direct.c', 'host/drain.c', 'host/evict.c', 'host/exec.c', 'host/growth.c',
+    'host/guest_memory.c', 'host/memcg_event.c', 'host/offers.c',
   'move/freezing.c', 'move/helpers.c', 'move/homecoming.c', 'move/move_count.c', 'move/move_offer.c', 'move/move_requests.c',
     'move/moves.c', 'move/relink.c', 'move/roster.c', 'move/safety.c', 'move/spilling.c', 'move/vacancies.c',
   'process/accounts.c', 'process/automatic.c', 'process/call_counts.c', 'process/call_rate.c', 'process/children.c', 'process/claims.c',
     'process/estimates.c', 'process/job.c', 'process/job_limits.c', 'process/looks.c', 'process/processes.c', 'process/sample.c',
     'process/shared_pages.c', 'process/sizes.c', 'process/start.c', 'process/tty_notice.c', 'process/usage.c',
   'report/day.c', 'report/doctor.c', 'report/doctor_probes.c', 'report/explain.c', 'report/finding.c', 'report/history.c', 'report/hook.c',
-    'report/lifecycle.c', 'report/metrics.c', 'report/metrics_http.c', 'report/overview.c', 'report/summary.c', 'report/trial.c',
+    'report/lifecycle.c', 'report/metrics.c', 'report/metrics_server.c', 'report/overview.c', 'report/summary.c', 'report/trial.c',
 )
 interface_c = custom_target('interface.c', input : ['embed.py', 'api/org.godwit.varlink'], output : 'interface.c', capture : true,
   command : [python, '@INPUT0@', '@INPUT1@', 'interface_text'])
-node_deps = [base_dep, wire_dep, link_dep, syscalls_dep, policy_dep, jansson_dep, capng_dep, inih_dep]
+node_deps = [base_dep, privilege_dep, wire_dep, link_dep, syscalls_dep, policy_dep, jansson_dep, inih_dep]
 node_lib = static_library('node', interface_c, node_sources,
   dependencies : node_deps, include_directories : src_inc)
 node_dep = declare_dependency(link_with : node_lib, dependencies : node_deps, include_directories : src_inc)
 programs += {'godwitd': {'sources': files('main.c'), 'deps': [node_dep]}}
+programs += {'godwit-metrics': {'sources': files('report/metrics_main.c'), 'deps': [http_dep, privilege_dep]}}

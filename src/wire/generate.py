@@ -19,7 +19,7 @@ import sys
 SCALARS = {"u8": ("uint8_t", 1, "<B"), "u16": ("uint16_t", 2, "<H"), "u32": ("uint32_t", 4, "<I"), "u64": ("uint64_t", 8, "<Q"),
            "i32": ("int32_t", 4, "<i"), "i64": ("int64_t", 8, "<q"), "u64x6": ("uint64_t", 48, "<6Q")}
 VARIABLE = {"str": (2, 0xffff), "bytes": (4, 0xffffffff), "list": (4, 0xffffffff)}  # size of the length, its maximum
-SENDERS = ["peer", "joiner", "member", "daemon", "helper", "launcher", "shepherd", "agent", "caller", "executor"]
+SENDERS = ["peer", "joiner", "member", "daemon", "helper", "launcher", "shepherd", "agent", "caller", "executor", "keys"]
 BEGIN, END = "<!-- messages: begin -->", "<!-- messages: end -->"
 NOTICE = "/* Generated from messages.def; do not edit. */\n"
 

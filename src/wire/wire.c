@@ -54,6 +54,15 @@ int codec_frame(struct buf *out, enum wire_type type, const struct sizer *s, uin
 	return 0;
 }
 
+int wire_frame_decode(struct wire_msg *ret, const uint8_t *p, size_t n)
+{
+	struct wire_header h;
+
+	if (n < WIRE_HEADER_SIZE || wire_header_decode(p, &h) < 0 || h.length != n - WIRE_HEADER_SIZE)
+		return -EPROTO;
+	return wire_msg_decode(ret, h.type, p + WIRE_HEADER_SIZE, h.length);
+}
+
 int wire_pass_on(const struct wire_header *h, const uint8_t *body, struct buf *out)
 {
 	uint8_t head[WIRE_HEADER_SIZE] = {(uint8_t)h->length,         (uint8_t)(h->length >> 8),

@@ -87,6 +87,7 @@ enum wire_from {
 	WIRE_FROM_AGENT = 128,
 	WIRE_FROM_CALLER = 256, /* godwit exec, and the broker of its user; godwit-client */
 	WIRE_FROM_EXECUTOR = 512,
+	WIRE_FROM_KEYS = 1024, /* godwit-keys */
 };
 
 #define WIRE_STATE_NEWER 64 /* node_entry.state: its node knows the messages after version 0.1.0; see PROTOCOL.md */
@@ -165,6 +166,9 @@ struct wire_header {
 
 /* 0, or -EPROTO: unknown type, more than the type's maximum, or reserved bits set. */
 int wire_header_decode(const uint8_t buf[WIRE_HEADER_SIZE], struct wire_header *ret) _must_check_;
+
+/* One whole frame of n bytes, as a datagram brings it. 0 or -EPROTO. */
+int wire_frame_decode(struct wire_msg *ret, const uint8_t *p, size_t n) _must_check_;
 
 /* Appends a frame as it came. -ENOMEM */
 int wire_pass_on(const struct wire_header *h, const uint8_t *body, struct buf *out) _must_check_;

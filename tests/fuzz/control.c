@@ -4,6 +4,8 @@
  * for. Input: three letters for each step: what is done, by which client, to which process. Must hold: the daemon
  * lives, and everybody who still waits at the end is answered when the other node is lost.
  */
+#include <sched.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include "lib/daemon.h"
 #include "node/cluster/conns.h"
@@ -28,9 +30,12 @@ static const struct {
     {'s', "NodeSet", ",\"node\":\"n2\",\"action\":\"stay\"", ""},
 };
 
+#define SECONDS_MOST 2 /* in one input, as each costs more than all its requests */
+
 static int client[4] = {-1, -1, -1, -1};
 static pid_t child[6];
 static bool ended[6];
+static unsigned seconds;
 
 static void rounds(int k)
 {
@@ -68,16 +73,23 @@ static void end_process(int k)
 	ended[k] = true;
 }
 
+/* In our memory, as to copy that of a sanitizer takes milliseconds. */
+__attribute__((no_sanitize_address)) static int wait_for_ever(void *arg)
+{
+	(void)syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL);
+	(void)syscall(SYS_close_range, 3, ~0U, 0);
+	for (;;)
+		(void)syscall(SYS_ppoll, NULL, 0, NULL, NULL, 0);
+	return 0;
+}
+
 static void begin_process(int k)
 {
+	static _Alignas(16) char stacks[ARRAY_SIZE(child)][16384];
+
 	if (child[k])
 		(void)waitpid(child[k], NULL, 0);
-	child[k] = fork();
-	if (child[k] == 0) {
-		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-		for (;;)
-			(void)pause();
-	}
+	child[k] = clone(wait_for_ever, stacks[k] + sizeof(stacks[k]), CLONE_VM | SIGCHLD, NULL);
 	ended[k] = false;
 }
 
@@ -108,7 +120,7 @@ static void step(uint8_t what, int i, int k)
 		end_process(k);
 	else if (what == 'x')
 		hang_up(i);
-	else if (what == '1')
+	else if (what == '1' && seconds++ < SECONDS_MOST)
 		daemon_second();
 	else if (what == 'l')
 		lose_n2();
@@ -132,6 +144,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		begun = true;
 	}
 	daemon_knows_n2();
+	seconds = 0;
 	for (size_t at = 0; at + 3 <= n && at < 300; at += 3)
 		step(p[at], p[at + 1] % 4, p[at + 2] % 6);
 	rounds(8);

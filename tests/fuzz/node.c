@@ -5,11 +5,14 @@
  *
  *   p K V   take the K-th message of daemons, its V-th sample     c A B   its byte at A is B
  *   h K V   the same of helpers                                   1 . .   a second passes
+ *   g . .   it is the other node's greeting                       b A B   a stranger of kind A sends it, as id B
  *   n . .   the other node sends it                               s . .   a shepherd does; a . .   an agent
  *
  * Must hold: the daemon lives, and no file gives it another name or no port.
  */
 #include <sched.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include "lib/daemon.h"
 #include "node/cluster/conns.h"
 
@@ -22,6 +25,12 @@ struct sample {
 #include "wire_samples.h"
 
 #define FRAME_MAX 4096
+#define SECONDS_MOST 2 /* in one input, as each costs more than all its messages */
+#ifdef __clang__
+#define UNWATCHED __attribute__((no_sanitize("coverage")))
+#else
+#define UNWATCHED
+#endif
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 
@@ -32,7 +41,7 @@ static void load_node(void)
 	static struct node other;
 	struct err e = {0};
 
-	other = (struct node){.cfg = me.cfg};
+	other = (struct node){.cfg = me.cfg, .keys_fd = -1};
 	daemon_must(state_load(&other, &e), e.text);
 	if (strcmp(other.name, me.name) != 0 || !other.port)
 		abort();
@@ -113,8 +122,8 @@ static void load(size_t file, const uint8_t *p, size_t n)
 
 static uint8_t frame[FRAME_MAX];
 static size_t frame_n;
+static unsigned seconds;
 static int helper[2] = {-1, -1};
-static struct link *far; /* the other node's end of its connection */
 
 static unsigned type_of(const struct sample *s)
 {
@@ -123,13 +132,17 @@ static unsigned type_of(const struct sample *s)
 	return wire_header_decode(s->bytes, &h) == 0 ? h.type : 0;
 }
 
-static void take_sample(unsigned type, unsigned which)
+/* Its comparisons would tell the fuzzer nothing, at a high price. */
+UNWATCHED static void take_sample(unsigned type, unsigned which)
 {
+	static unsigned types[ARRAY_SIZE(samples)];
 	const struct sample *found[8];
 	size_t n = 0;
 
+	for (size_t i = 0; !types[ARRAY_SIZE(samples) - 1] && i < ARRAY_SIZE(samples); i++)
+		types[i] = type_of(&samples[i]);
 	for (size_t i = 0; i < ARRAY_SIZE(samples) && n < ARRAY_SIZE(found); i++) {
-		if (type_of(&samples[i]) == type && samples[i].n <= FRAME_MAX)
+		if (types[i] == type && samples[i].n <= FRAME_MAX)
 			found[n++] = &samples[i];
 	}
 	frame_n = n ? found[which % n]->n : 0;
@@ -137,45 +150,54 @@ static void take_sample(unsigned type, unsigned which)
 		memcpy(frame, found[which % n]->bytes, frame_n);
 }
 
-/* As if it had greeted. */
+const char *__wrap_link_peer_name(const struct link *l);
+const char *__wrap_link_peer_name(const struct link *l)
+{
+	return "n2";
+}
+
+/* As if it had greeted. A handshake would take longer than all else, so what is sent goes nowhere. */
 static struct conn *connect_n2(void)
 {
 	struct peer *n2 = peer_get(&me, "n2", "127.0.0.1", 1);
-	struct err e = {0};
 	struct conn *c;
-	int pair[2];
 
 	if (!n2 || n2->in)
 		return n2 ? n2->in : NULL;
-	link_free(take_ptr(far));
-	daemon_must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair), "sockets");
-	c = conn_new(&me, pair[0], CONN_OPEN, 0);
-	daemon_must(c ? link_new_cert(&c->link, take_fd(&c->fd), true, keys_identity(me.keys), &e) : -ENOMEM, e.text);
-	daemon_must(link_new_cert(&far, pair[1], false, keys_identity(me.keys), &e), e.text);
-	for (int i = 0; i < 3; i++) {
-		(void)!link_handshake(far, &e);
-		(void)!link_handshake(c->link, &e);
-	}
-	link_set_accept(far, ~0U);
+	c = conn_new(&me, eventfd(0, EFD_CLOEXEC), CONN_OPEN, 0);
+	daemon_must(c ? link_new_file(&c->link, open("/dev/null", O_RDWR | O_CLOEXEC)) : -ENOMEM, "a link");
 	loop_remove(take_ptr(c->deadline));
 	c->peer = n2;
 	n2->in = c;
 	return c;
 }
 
-static void node_sends(void)
+static void node_sends(bool greets)
 {
 	struct conn *c = frame_n ? connect_n2() : NULL;
 	struct wire_header h;
-	const uint8_t *body;
 	struct err e = {0};
 
 	if (!c || wire_header_decode(frame, &h) < 0)
 		return;
+	if (greets)
+		c->state = CONN_HELLO;
 	if (peers_frame(c, &h, frame + WIRE_HEADER_SIZE, &e) < 0 && conn_alive(&me, c))
 		conn_fail(c, &e);
-	while (link_recv(far, &h, &body, &e) > 0)
-		;
+}
+
+static void stranger_sends(uint8_t kind, uint8_t id)
+{
+	uint8_t preamble[WIRE_PREAMBLE_SIZE];
+	int pair[2];
+
+	wire_preamble_encode(&(struct wire_preamble){.version = WIRE_PROTOCOL + (id == 255), .kind = kind, .id = id},
+			     preamble);
+	daemon_must(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair), "sockets");
+	(void)!write(pair[1], preamble, sizeof(preamble));
+	(void)!write(pair[1], frame, frame_n);
+	(void)close(pair[1]);
+	daemon_must(conn_new(&me, pair[0], CONN_PREAMBLE, EPOLLIN) ? 0 : -ENOMEM, "a connection");
 }
 
 /* The shepherd's process is ourselves: the daemon sends no signal but by its launcher. */
@@ -206,22 +228,25 @@ static void helper_sends(bool agent)
 static void step(uint8_t what, uint8_t a, uint8_t b)
 {
 	if (what == 'p' || what == 'h')
-		take_sample((what == 'p' ? WIRE_PEER_HELLO : WIRE_HELPER_HELLO) + a % 32U, b);
+		take_sample(what == 'p' ? WIRE_PEER_HELLO + a % 32U : WIRE_HELPER_HELLO + a % 64U, b);
 	else if (what == 'c' && frame_n > WIRE_HEADER_SIZE)
 		frame[WIRE_HEADER_SIZE + a % (frame_n - WIRE_HEADER_SIZE)] = b;
-	else if (what == 'n')
-		node_sends();
+	else if (what == 'n' || what == 'g')
+		node_sends(what == 'g');
+	else if (what == 'b')
+		stranger_sends(a, b);
 	else if (what == 's' || what == 'a')
 		helper_sends(what == 'a');
-	else if (what == '1')
+	else if (what == '1' && seconds++ < SECONDS_MOST)
 		daemon_second();
-	for (int i = 0; i < 2; i++)
+	else if (what)
+		return;
+	for (int i = 0; i < 2 && what != 'p' && what != 'h' && what != 'c'; i++)
 		daemon_must(loop_once(me.loop, 0), "the loop");
 }
 
 static void finish(void)
 {
-	link_free(far);
 	daemon_down();
 }
 
@@ -249,11 +274,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	if (!me.loop)
 		begin();
 	daemon_knows_n2();
-	frame_n = 0;
+	frame_n = seconds = 0;
 	if (n && (size_t)(*p - '0') < ARRAY_SIZE(files))
 		load((size_t)(*p - '0'), p + 1, n - 1);
 	else
-		for (size_t at = 0; at + 3 <= n && at < 600; at += 3)
+		for (size_t at = 0; at + 3 <= n && at < 120; at += 3)
 			step(p[at], p[at + 1], p[at + 2]);
 	for (size_t i = 0; i < ARRAY_SIZE(helper); i++) {
 		if (helper[i] >= 0)

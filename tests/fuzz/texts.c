@@ -17,7 +17,7 @@
 #include "image/procfs.h"
 #include "node/core/control.h"
 #include "node/core/node.h"
-#include "node/cluster/token_text.h"
+#include "link/token_text.h"
 #include "sim/sim.h"
 
 static void note(void *arg, const char *file, unsigned line, const char *sentence, bool warning)

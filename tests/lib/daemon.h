@@ -9,15 +9,18 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <sys/wait.h>
 
 int godwitd_main(int argc, char **argv);
 #define main godwitd_main
 #include "node/main.c"
 #undef main
+#include "keys/requests.h"
 
 static struct node me;
 static char daemon_dir[] = "/tmp/godwit-daemon-XXXXXX";
 static int daemon_n2 = -1, daemon_launcher = -1;
+static pid_t daemon_keys;
 
 static void daemon_must(int r, const char *what)
 {
@@ -62,6 +65,24 @@ static inline void daemon_has_launcher(void)
 	daemon_must(daemon_launcher < 0 ? -errno : 0, "the launcher");
 }
 
+/* godwit-keys, without its filter. */
+static inline void daemon_has_keys(void)
+{
+	static struct monitor monitor = {.state_dir = daemon_dir, .run_dir = daemon_dir};
+	struct err e = {0};
+	int pair[2];
+
+	daemon_must(keys_init(daemon_dir, "me", &e), e.text);
+	daemon_must(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair), "sockets");
+	daemon_keys = fork();
+	(void)close(pair[daemon_keys != 0]);
+	while (daemon_keys == 0)
+		if (requests_serve(&monitor, pair[1]) < 0)
+			_exit(0);
+	me.keys_fd = pair[0];
+	daemon_must(key_monitor_load(&me, &e), e.text);
+}
+
 static inline void daemon_up(void)
 {
 	char path[100];
@@ -80,8 +101,7 @@ static inline void daemon_up(void)
 	me.speed = POLICY_SPEED_STANDARD;
 	me.uid = geteuid();
 	daemon_must(loop_new(&me.loop), "the loop");
-	daemon_must(keys_init(daemon_dir, "me", &e), e.text);
-	daemon_must(keys_load(&me.keys, daemon_dir, &e), e.text);
+	daemon_has_keys();
 	me.incarnation = clock_real_ns();
 	me.started_ns = clock_mono_ns();
 	sampler_init(&me.sampler);
@@ -112,6 +132,8 @@ static inline void daemon_down(void)
 	DIR *dir;
 
 	stop_daemon(&me);
+	(void)kill(daemon_keys, SIGKILL);
+	(void)waitpid(daemon_keys, NULL, 0);
 	dir = opendir(daemon_dir); /* Btrfs lists no file that is made later */
 	(void)close(daemon_launcher);
 	(void)close(daemon_n2);

@@ -77,7 +77,7 @@ replay_all()
 play_helpers()
 {
 	mkdir "$tmp/bin"
-	cp "$bin/godwitd" "$bin/godwit-launcher" "$tmp/bin/"
+	cp "$bin/godwitd" "$bin/godwit-keys" "$bin/godwit-courier" "$bin/godwit-metrics" "$bin/godwit-launcher" "$tmp/bin/"
 	cp "$lib/fake-helper.py" "$tmp/bin/godwit-shepherd"
 	cp "$lib/fake-helper.py" "$tmp/bin/godwit-agent"
 	chmod +x "$tmp"/bin/*

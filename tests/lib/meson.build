@@ -4,6 +4,7 @@ watcher = executable('watcher', 'watcher.c')
 executable('bind-slowly', 'bind-slowly.c', override_options : ['b_sanitize=none'])
 executable('ask-cpu', 'ask-cpu.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 executable('traced-by-child', 'traced-by-child.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
+executable('every-call', 'every-call.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 executable('thread-execs', 'thread-execs.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 # They pass bad addresses, cause faults, or have stacks that a sanitizer does not know.
 foreach name : ['random-births', 'random-io', 'random-signals', 'random-threads']

@@ -389,6 +389,26 @@ def job_limits(at: Nodes) -> str:
     return f'given 25 % of a processor by its job, a guest used {share:.0%}; one that grew over MemoryMax= of its job ended by that'
 
 
+def bounds(at: Nodes) -> str:
+    """each-cpus and user-cpus hold in version 2 control groups, on both kernels, and end with a reload."""
+    told = []
+    for home, host in (at['d12'], at['d13']), (at['d13'], at['d12']):
+        jobs = [Job(home, "perl -e '1 while 1'") for _ in range(2)]
+        try:
+            for settings, least, most in ('each-cpus = 0.1', 0.12, 0.26), ('each-cpus = 0.3\nuser-cpus = 0.4', 0.28, 0.46), ('', 0.5, 9):
+                host.run(f'mkdir -p $(dirname {SETTING}) && cat >{SETTING} && godwit node reload', stdin=f'[guests]\n{settings}\n')
+                for job in jobs if settings == 'each-cpus = 0.1' else []:
+                    job.to(host.name)
+                share, = used(host, GROUP)
+                if not least < share < most:
+                    raise Failed(f'with "{settings}", two guests of {host.name} used {share:.0%}')
+                told.append(f'{share:.0%}')
+        finally:
+            home.ask('kill', *(job.pid for job in jobs), user='alice')
+            host.ask(f'rm -f {SETTING}; godwit node reload')
+    return f'given 20 %, 40 % and all, two guests used {", ".join(told)}'
+
+
 def outgrown(at: Nodes) -> str:
     """A guest for which its host has too little memory goes home, and ends there as it should."""
     home, host = at['d12'], at['d13']
@@ -682,7 +702,7 @@ FIRST: list[Case] = [('main-job', main_job, 900), ('files', files, 900), ('runti
                      ('direct-nfs', direct_on_nfs, 2400),
                      ('direct-smb', direct_on_smb, 2400), ('limits', limits, 600), ('killed-group', killed_group, 600),
                      ('job-limits', job_limits, 1500), ('outgrown', outgrown, 1500), ('small-host', small_host, 600), ('cores', cores, 600),
-                     ('hardened', hardened, 900), ('exec', commands, 900),
+                     ('bounds', bounds, 1200), ('hardened', hardened, 900), ('exec', commands, 900),
                      ('restart', restart, 900), ('reboot', reboot, 1500), ('suspend', suspend, 1500), ('stranded', stranded, 1500),
                      ('sandbox', sandbox, 600)]
 SECOND: list[Case] = [('merged', merged, 900), ('make', build, 1800), ('demo', demo, 6000)]

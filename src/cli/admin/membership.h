@@ -12,9 +12,10 @@ void membership_warn(const json_t *reply); /* its warnings, to stderr */
 #define TOKEN_LINE_MAX 4096
 /* Takes a token from an argument, which is wiped; for NULL or "-", from standard input. -EINVAL with e. */
 int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err *e) _must_check_;
-/* godwit node address, meet and forget; exit codes */
+/* godwit node address, meet, forget and renew-key; exit codes */
 int membership_address(struct cli *cx);
 int membership_meet(struct cli *cx);
 int membership_forget(struct cli *cx);
+int membership_renew_key(struct cli *cx);
 
 #endif

@@ -101,6 +101,8 @@ int verb_node(struct cli *cx)
 		return membership_meet(cx);
 	if (!strcmp(cx->argv[0], "forget"))
 		return membership_forget(cx);
+	if (!strcmp(cx->argv[0], "renew-key"))
+		return membership_renew_key(cx);
 	while (a < end && strcmp(a->word, cx->argv[0]) != 0)
 		a++;
 	if (a == end)

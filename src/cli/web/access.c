@@ -1,27 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See web.h. */
+#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include "http/server.h"
 #include "web.h"
-
-/* How often the field is there; its last value is in buf. One that does not fit counts as several. */
-static int field(const char *head, const char *name, char *buf, size_t cap)
-{
-	size_t n = strlen(name);
-	int found = 0;
-
-	*buf = '\0';
-	for (const char *line = strstr(head, "\r\n"); line && line[2]; line = strstr(line + 2, "\r\n")) {
-		const char *value = line + 2 + n;
-
-		if (strncasecmp(line + 2, name, n) != 0 || *value != ':')
-			continue;
-		value += 1 + strspn(value + 1, " \t");
-		found += snprintf(buf, cap, "%.*s", (int)strcspn(value, "\r\n"), value) < (int)cap ? 1 : 2;
-	}
-	return found;
-}
 
 /* Takes as long wherever they differ. */
 static bool same(const char *a, const char *b, size_t n)
@@ -36,12 +19,12 @@ static bool same(const char *a, const char *b, size_t n)
 	return !differs;
 }
 
-static bool has_cookie(const struct web_secrets *s, const char *head)
+static bool has_cookie(const struct web_secrets *s, const struct http_request *in)
 {
 	static const char name[] = "godwit=";
-	char all[WEB_HEAD_MAX];
+	char all[HTTP_HEAD_MAX];
 
-	if (field(head, "Cookie", all, sizeof(all)) != 1)
+	if (http_field(in, "Cookie", all, sizeof(all)) != 1)
 		return false;
 	for (const char *p = all; p; p = strchr(p, ';')) {
 		p += strspn(p, "; ");
@@ -58,14 +41,14 @@ static void refuse(struct web_request *r, int status, const char *sentence)
 
 /* A page from elsewhere may have a name that leads to this machine, or send a form here: both are told by the browser.
  */
-static bool from_here(const struct web_secrets *s, const char *head, bool post, struct web_request *r)
+static bool from_here(const struct web_secrets *s, const struct http_request *in, bool post, struct web_request *r)
 {
 	static const char *const names[] = {"127.0.0.1", "localhost"};
 	char host[64], origin[80], right[64];
-	int n = field(head, "Origin", origin, sizeof(origin));
+	int n = http_field(in, "Origin", origin, sizeof(origin));
 	bool known = false;
 
-	if (field(head, "Host", host, sizeof(host)) == 1) {
+	if (http_field(in, "Host", host, sizeof(host)) == 1) {
 		for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
 			(void)snprintf(right, sizeof(right), "%s:%u", names[i], s->port);
 			known |= !strcmp(host, right);
@@ -79,27 +62,25 @@ static bool from_here(const struct web_secrets *s, const char *head, bool post, 
 	return true;
 }
 
-static void judge_call(const char *head, const char *name, struct web_request *r)
+static void judge_call(const struct http_request *in, const char *name, struct web_request *r)
 {
 	static const char *const methods[] = {"Cluster", "Day", "History",  "Migrate",
 					      "Pin",     "Why", WEB_SIGNAL, WEB_TRACE};
-	char type[64], length[16], other[16], *end;
-	unsigned long n;
+	long n = http_body_length(in);
+	char type[64];
 
-	if (field(head, "Transfer-Encoding", other, sizeof(other)) ||
-	    field(head, "Content-Length", length, sizeof(length)) != 1)
+	if (n == -ENODATA)
 		return refuse(r, 411, "The length of the request is missing.");
-	n = strtoul(length, &end, 10);
-	if (*end || end == length || *length < '0' || *length > '9')
+	if (n < 0)
 		return refuse(r, 400, "The length of the request is no number.");
-	if (n > WEB_BODY_MAX)
+	if (n > HTTP_BODY_MAX)
 		return refuse(r, 413, "The request is too long.");
-	if (field(head, "Content-Type", type, sizeof(type)) != 1 || strcmp(type, "application/json") != 0)
+	if (http_field(in, "Content-Type", type, sizeof(type)) != 1 || strcmp(type, "application/json") != 0)
 		return refuse(r, 415, "The request must be application/json.");
 	for (size_t i = 0; i < sizeof(methods) / sizeof(*methods); i++) {
 		if (strcmp(name, methods[i]) != 0)
 			continue;
-		*r = (struct web_request){.what = WEB_CALL, .body = n};
+		*r = (struct web_request){.what = WEB_CALL, .body = (size_t)n};
 		(void)snprintf(r->name, sizeof(r->name), "%s", name);
 		return;
 	}
@@ -109,14 +90,14 @@ static void judge_call(const char *head, const char *name, struct web_request *r
 void web_judge(const struct web_secrets *s, const char *head, struct web_request *ret)
 {
 	static const char enter[] = "/?key=";
-	char method[8], path[128], version[12];
+	struct http_request in;
+	const char *method = in.method, *path = in.path;
 	bool post;
 
-	if (sscanf(head, "%7[A-Z] %127[!-~] HTTP/%11[0-9.]\r\n", method, path, version) != 3 ||
-	    strncmp(version, "1.", 2) != 0)
+	if (http_parse(head, &in) < 0)
 		return refuse(ret, 400, "This is no request that a browser sends.");
 	post = !strcmp(method, "POST");
-	if (!from_here(s, head, post, ret))
+	if (!from_here(s, &in, post, ret))
 		return;
 	if (!post && strcmp(method, "GET") != 0)
 		return refuse(ret, 405, "Only GET and POST are understood.");
@@ -126,12 +107,12 @@ void web_judge(const struct web_secrets *s, const char *head, struct web_request
 		return;
 	}
 	if (path[0] != '/' || !same(path + 1, s->folder, WEB_SECRET) || path[1 + WEB_SECRET] != '/' ||
-	    !has_cookie(s, head))
+	    !has_cookie(s, &in))
 		return refuse(ret, 403,
 			      "Open the address that godwit web has printed. It serves once: for another browser, "
 			      "start godwit web again.");
 	if (post)
-		return judge_call(head, path + 2 + WEB_SECRET, ret);
+		return judge_call(&in, path + 2 + WEB_SECRET, ret);
 	*ret = (struct web_request){.what = WEB_FILE};
 	(void)snprintf(ret->name, sizeof(ret->name), "%s", path + 2 + WEB_SECRET);
 }

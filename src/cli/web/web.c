@@ -10,13 +10,10 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/random.h>
-#include <sys/wait.h>
 #include "base/clock.h"
 #include "base/sock.h"
 #include "cli/core/cli.h"
@@ -25,45 +22,20 @@
 #include "cli/core/reason.h"
 #include "cli/core/signal_process.h"
 #include "cli/core/trace_watch.h"
+#include "http/server.h"
 #include "web.h"
 
-#define CHILDREN_MAX 32
-#define READ_NS (5 * NSEC_PER_SEC)
-#define WRITE_NS (10 * NSEC_PER_SEC)
 #define MOVE_SECONDS 65 /* the daemon answers within 60 */
 #define ASK_SECONDS 5
 #define TRACE_SECONDS 600
 
 extern const char web_html[], web_css[], web_js[];
 
-struct shared { /* with the children */
-	atomic_flag entered; /* the key has been used */
-	atomic_bool trusted[CHILDREN_MAX]; /* the request of that child has passed web_judge() */
-};
-
 struct web {
 	struct web_secrets secrets;
 	const char *at;
-	struct shared *shared;
-	int place; /* of this child */
+	atomic_flag *entered; /* the key has been used; shared with the children */
 };
-
-static bool send_all(int fd, const char *p, size_t n)
-{
-	uint64_t deadline = clock_mono_ns() + WRITE_NS;
-
-	while (n) {
-		ssize_t k = send(fd, p, n, MSG_NOSIGNAL);
-
-		if (k < 0 && (errno != EAGAIN || sock_wait(fd, POLLOUT, deadline) < 0))
-			return false;
-		if (k > 0) {
-			p += k;
-			n -= (size_t)k;
-		}
-	}
-	return true;
-}
 
 /* extra: further lines of the head, each with its end. Without a length, the end of the connection ends the body. */
 static void send_head(int fd, int status, const char *type, const char *extra)
@@ -78,7 +50,7 @@ static void send_head(int fd, int status, const char *type, const char *extra)
 	    "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'\r\n%s\r\n",
 	    status, status == 200 ? "OK" : "Refused", type, extra);
 
-	(void)send_all(fd, head, (size_t)n);
+	(void)http_send(fd, head, (size_t)n);
 }
 
 static void reply(int fd, int status, const char *type, const char *extra, const char *body)
@@ -87,7 +59,7 @@ static void reply(int fd, int status, const char *type, const char *extra, const
 
 	(void)snprintf(more, sizeof(more), "Content-Length: %zu\r\n%s", strlen(body), extra);
 	send_head(fd, status, type, more);
-	(void)send_all(fd, body, strlen(body));
+	(void)http_send(fd, body, strlen(body));
 }
 
 static void refuse_with(int fd, int status, const char *sentence, const char *advice)
@@ -102,32 +74,6 @@ static void refuse_with(int fd, int status, const char *sentence, const char *ad
 static void refuse(int fd, int status, const char *sentence)
 {
 	refuse_with(fd, status, sentence, "");
-}
-
-/* Reads until there are n bytes, or (n 0) until the empty line that ends the head. Where that ends, or -errno. */
-static ssize_t read_until(int fd, char *buf, size_t *len, size_t cap, size_t n, uint64_t deadline)
-{
-	for (;;) {
-		const char *end = n ? NULL : memmem(buf, *len, "\r\n\r\n", 4);
-		ssize_t k;
-
-		if (end)
-			return end + 4 - buf;
-		if (n && *len >= n)
-			return (ssize_t)n;
-		if (*len >= cap)
-			return -EMSGSIZE;
-		k = recv(fd, buf + *len, cap - *len, 0);
-		if (k == 0)
-			return -EPIPE;
-		if (k < 0 && errno != EAGAIN && errno != EINTR)
-			return -errno;
-		if (k < 0 && sock_wait(fd, POLLIN, deadline) == -ETIMEDOUT)
-			return -ETIMEDOUT;
-		if (k > 0)
-			*len += (size_t)k;
-		buf[*len] = '\0';
-	}
 }
 
 static void send_signal(const struct web *w, int fd, const json_t *params)
@@ -146,7 +92,7 @@ static bool send_trace(int fd, const struct watch *t)
 	_cleanup_json_ json_t *told = watch_json(t);
 	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT) : NULL;
 
-	return text && send_all(fd, text, strlen(text)) && send_all(fd, "\n", 1);
+	return text && http_send(fd, text, strlen(text)) && http_send(fd, "\n", 1);
 }
 
 /* A line each second, until the page has gone or no more can come. */
@@ -231,7 +177,7 @@ static void enter(const struct web *w, int fd)
 	const struct web_secrets *s = &w->secrets;
 	char extra[300];
 
-	if (atomic_flag_test_and_set(&w->shared->entered)) {
+	if (atomic_flag_test_and_set(w->entered)) {
 		refuse(fd, 403,
 		       "This address has been opened already, and serves once. End godwit web with ^C, and start it "
 		       "again.");
@@ -243,31 +189,27 @@ static void enter(const struct web *w, int fd)
 	reply(fd, 200, "text/plain", extra, "Godwit\n");
 }
 
-static void serve(const struct web *w, int fd)
+static void serve(void *arg, struct http_client *c)
 {
-	char buf[WEB_HEAD_MAX + WEB_BODY_MAX + 1] = "", c;
-	uint64_t deadline = clock_mono_ns() + READ_NS;
+	const struct web *w = arg;
 	struct web_request r;
-	size_t len = 0;
-	ssize_t head = read_until(fd, buf, &len, WEB_HEAD_MAX, 0, deadline);
+	const char *body;
+	int k = http_read_head(c);
 
-	if (head == -EMSGSIZE)
-		refuse(fd, 431, "The request is too long.");
-	if (head < 0)
+	if (k == -EMSGSIZE)
+		refuse(c->fd, 431, "The request is too long.");
+	if (k < 0)
 		return;
-	c = buf[head];
-	buf[head] = '\0';
-	web_judge(&w->secrets, buf, &r);
-	buf[head] = c;
-	w->shared->trusted[w->place] = r.what != WEB_REFUSE;
+	web_judge(&w->secrets, c->head, &r);
+	*c->is_welcome = r.what != WEB_REFUSE;
 	if (r.what == WEB_REFUSE)
-		refuse(fd, r.status, r.sentence);
+		refuse(c->fd, r.status, r.sentence);
 	else if (r.what == WEB_ENTER)
-		enter(w, fd);
+		enter(w, c->fd);
 	else if (r.what == WEB_FILE)
-		file(fd, r.name);
-	else if (!r.body || read_until(fd, buf, &len, sizeof(buf) - 1, (size_t)head + r.body, deadline) > 0)
-		call(w, fd, r.name, buf + head, r.body);
+		file(c->fd, r.name);
+	else if ((body = http_read_body(c, r.body)))
+		call(w, c->fd, r.name, body, r.body);
 }
 
 static int secret(char *buf, struct err *e)
@@ -292,77 +234,25 @@ static int begin(struct web *w, uint16_t port, struct err *e)
 
 	if (secret(w->secrets.key, e) < 0 || secret(w->secrets.cookie, e) < 0 || secret(w->secrets.folder, e) < 0)
 		return e->code;
-	w->shared = mmap(NULL, sizeof(*w->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (w->shared == MAP_FAILED)
+	w->entered = mmap(NULL, sizeof(*w->entered), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (w->entered == MAP_FAILED)
 		return err_set(e, -ENOMEM, "out of memory");
-	atomic_flag_clear(&w->shared->entered);
+	atomic_flag_clear(w->entered);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
-	    bind(fd, (struct sockaddr *)&a, sizeof(a)) < 0 || listen(fd, CHILDREN_MAX) < 0 ||
+	    bind(fd, (struct sockaddr *)&a, sizeof(a)) < 0 || listen(fd, SOMAXCONN) < 0 ||
 	    getsockname(fd, (struct sockaddr *)&a, &len) < 0)
 		return err_set(e, -errno, "port %u of 127.0.0.1 cannot be used: %s", port, strerror(errno));
 	w->secrets.port = ntohs(a.sin_port);
 	return take_fd(&fd);
 }
 
-/* A connection that is closed while something has not been read takes the answer with it. */
-static void finish(int fd)
-{
-	uint64_t deadline = clock_mono_ns() + NSEC_PER_SEC;
-	char rest[1024];
-	ssize_t n;
-
-	(void)shutdown(fd, SHUT_WR);
-	do
-		n = recv(fd, rest, sizeof(rest), 0);
-	while ((n > 0 && clock_mono_ns() < deadline) ||
-	       (n < 0 && errno == EAGAIN && sock_wait(fd, POLLIN, deadline) > 0));
-}
-
-static _Noreturn void child(const struct web *w, int fd, pid_t parent)
-{
-	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() == parent)
-		serve(w, fd);
-	finish(fd);
-	_exit(0);
-}
-
-struct served {
-	pid_t pid; /* 0: the place is free */
-	uint64_t turn;
-};
-
-/* A free place; failing that, the place of the oldest child that has not been shown the key. -1: there is none. */
-static int make_room(const struct web *w, struct served children[static CHILDREN_MAX])
-{
-	int i, oldest = -1;
-
-	for (i = 0; i < CHILDREN_MAX; i++)
-		if (children[i].pid && waitpid(children[i].pid, NULL, WNOHANG) != 0)
-			children[i].pid = 0;
-	for (i = 0; i < CHILDREN_MAX; i++) {
-		if (!children[i].pid)
-			return i;
-		if (!w->shared->trusted[i] && (oldest < 0 || children[i].turn < children[oldest].turn))
-			oldest = i;
-	}
-	if (oldest >= 0) {
-		(void)kill(children[oldest].pid, SIGKILL);
-		(void)waitpid(children[oldest].pid, NULL, 0);
-		children[oldest].pid = 0;
-	}
-	return oldest;
-}
-
 int verb_web(struct cli *cx)
 {
 	struct web w = {.at = cx->at};
 	_cleanup_close_ int listener = -1;
-	struct served children[CHILDREN_MAX] = {0};
-	uint64_t turn = 0;
 	struct err e = {0};
 	double port = 0;
-	pid_t self = getpid(), pid;
+	int r;
 
 	if (cli_given(cx, "port") && cli_number(cli_value(cx, "port"), "port", 1024, 65535, &port, &e) < 0)
 		return cli_fail(&e);
@@ -372,22 +262,7 @@ int verb_web(struct cli *cx)
 	(void)printf("http://127.0.0.1:%u/?key=%s\n", w.secrets.port, w.secrets.key);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "Open this address in a browser on this machine; it serves once. ^C ends the page.\n");
-	for (;;) {
-		_cleanup_close_ int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-
-		if (fd < 0 && errno != EINTR && errno != ECONNABORTED) {
-			(void)err_set(&e, -errno, "no more connections can be taken: %s", strerror(errno));
-			return cli_fail(&e);
-		}
-		w.place = fd < 0 ? -1 : make_room(&w, children);
-		if (w.place < 0)
-			continue;
-		w.shared->trusted[w.place] = false;
-		pid = fork();
-		if (pid == 0) {
-			(void)close(listener);
-			child(&w, fd, self);
-		}
-		children[w.place] = (struct served){pid > 0 ? pid : 0, turn++};
-	}
+	r = http_serve(listener, -1, serve, &w);
+	(void)err_set(&e, r, "no more connections can be taken: %s", strerror(-r));
+	return cli_fail(&e);
 }

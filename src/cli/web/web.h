@@ -11,8 +11,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define WEB_HEAD_MAX 8192
-#define WEB_BODY_MAX 4096
 #define WEB_SIGNAL "Signal" /* no method of the daemon: godwit web sends it by itself */
 #define WEB_TRACE "Trace" /* answered by lines, of struct watch */
 #define WEB_SECRET 32 /* hexadecimal digits */

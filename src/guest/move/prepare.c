@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Preparing for a guest: its pid namespace, and the fenced child that it will be built in.
- * Promise: the agent has only CAP_SYS_PTRACE, CAP_KILL and CAP_SYS_NICE left when this returns. Must not: read anything
+ * Promise: the agent has the capabilities and the filter of src/privilege when this returns. Must not: read anything
  * that came from a peer.
  */
 #include "prepare.h"
 #include "guest/time/clock.h"
 #include "guest/core/threads.h"
 #include "guest/time/futex_timeout.h"
+#include "guest/task/abilities.h"
 #include "guest/task/family.h"
 #include "fence.h"
 #include "postcopy.h"
@@ -36,11 +37,12 @@
 #include "image/capture.h"
 #include "image/force.h"
 #include "image/pages.h"
-#include "image/rights.h"
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/overcommit.h"
+#include "privilege/own_filter.h"
+#include "privilege/rights.h"
 #include "wire/reasons.h"
 
 #define PREPARE_NS (5 * NSEC_PER_SEC)
@@ -59,7 +61,7 @@ static void init_main(int agent)
 	if (dup2(agent, 0) < 0 || (last_pid >= 0 && dup2(last_pid, 1) < 0))
 		_exit(1);
 	(void)syscall(SYS_close_range, last_pid < 0 ? 1 : 2, ~0U, 0);
-	if (rights_keep(RIGHT(CAP_CHECKPOINT_RESTORE)) < 0)
+	if (own_filter_drop_and_enter(OWN_INIT, NULL) < 0)
 		_exit(1);
 	while (recv(0, &next, sizeof(next), 0) == sizeof(next)) {
 		char text[16];
@@ -283,10 +285,11 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	a->batch = mmap(NULL, CAPTURE_BATCH, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (a->batch == MAP_FAILED || madvise(a->batch, CAPTURE_BATCH, MADV_POPULATE_WRITE) < 0)
 		return err_set(e, -errno, "no memory for sending it on: %s", strerror(errno));
-	if (rights_keep(RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL) | RIGHT(CAP_SYS_NICE)) < 0)
+	if (rights_keep(OWN_AGENT) < 0)
 		return err_set(e, -EPERM, "the agent cannot drop its privilege");
 	if (builder_init_fresh(&a->b, main_tracee(a), FENCE_MEMFD, a->uffd, a->track) < 0)
 		return err_set(e, -ENOTSUP, "the prepared guest cannot be driven");
 	note_drawback(a, for_ids, ret_drawback);
-	return 0;
+	(void)abilities_first_lacking(); /* asks the kernel once, which the filter would answer in its place */
+	return own_filter_enter(OWN_AGENT, e) < 0 ? e->code : 0;
 }

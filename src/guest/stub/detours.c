@@ -14,7 +14,6 @@
 #include "windows.h"
 #include "guest/task/family.h"
 
-#include <elf.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,11 +21,10 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "image/elf_file.h"
 #include "image/x86_64/detour.h"
 #include "image/x86_64/direct.h"
 #include "image/x86_64/flags.h"
-
-#define SEGMENTS_MOST 64 /* of an ELF file; linkers make about 15 */
 
 struct detours {
 	struct detour v[16]; /* one without a trampoline is a site that cannot have one */
@@ -91,26 +89,20 @@ static const struct detour *detour_at(struct agent *a, uint64_t ip)
 	return NULL;
 }
 
+static bool read_mapped(const struct elf_file *f, uint64_t offset, void *ret, size_t n)
+{
+	return agent_mem_read(f->arg, f->base + offset, ret, n) == 0;
+}
+
 /* Does the segment that v maps end before this address? The rest of its last page is nobody's. */
 static bool is_behind_code(struct agent *a, const struct image_maps *m, const struct image_vma *v, uint64_t at)
 {
 	uint64_t offset = v->offset + (at - v->start);
 	const struct image_vma *first = v;
-	Elf64_Phdr parts[SEGMENTS_MOST];
-	Elf64_Ehdr file;
 
 	while (first > m->v && first->offset && first[-1].file == v->file)
 		first--;
-	if (first->offset || agent_mem_read(a, first->start, &file, sizeof(file)) < 0 ||
-	    memcmp(file.e_ident, ELFMAG, SELFMAG) != 0 || file.e_phentsize != sizeof(*parts) ||
-	    file.e_phnum > SEGMENTS_MOST ||
-	    agent_mem_read(a, first->start + file.e_phoff, parts, file.e_phnum * sizeof(*parts)) < 0)
-		return false;
-	for (const Elf64_Phdr *p = parts; p < parts + file.e_phnum; p++) {
-		if (p->p_type == PT_LOAD && (p->p_flags & PF_X) && p->p_offset + p->p_memsz > offset)
-			return false;
-	}
-	return true;
+	return !first->offset && elf_code_ends_before(&(struct elf_file){read_mapped, a, first->start}, offset);
 }
 
 static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *d, uint32_t nr)

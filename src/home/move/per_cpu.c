@@ -13,7 +13,6 @@
  */
 #include "per_cpu.h"
 
-#include <elf.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -25,11 +24,11 @@
 
 #include "base/cpu_numbers.h"
 #include "base/file.h"
+#include "image/elf_file.h"
 #include "wire/hello.h"
 #include "wire/reasons.h"
 
 #define SECTION "__rseq_cs"
-#define NAMES_MAX (64 * 1024) /* bytes of the names of a file's sections; linked files have less than one KiB */
 
 struct per_cpu {
 	enum { NUMBERS_FIT, NUMBERS_HIGHER, NUMBERS_LACK_CID } latest; /* of the host that has greeted last */
@@ -59,32 +58,16 @@ void per_cpu_hello(struct shepherd *s, struct link_cpus host)
 	c->ever_unfit |= c->latest != NUMBERS_FIT;
 }
 
-static bool read_at(int fd, void *ret, size_t n, uint64_t at)
+static bool read_at(const struct elf_file *f, uint64_t at, void *ret, size_t n)
 {
-	return at <= INT64_MAX && pread(fd, ret, n, (off_t)at) == (ssize_t)n;
-}
-
-static bool has_sequences(int fd)
-{
-	_cleanup_free_ char *names = NULL;
-	Elf64_Ehdr file;
-	Elf64_Shdr table;
-
-	if (!read_at(fd, &file, sizeof(file), 0) || memcmp(file.e_ident, ELFMAG, SELFMAG) != 0 ||
-	    file.e_ident[EI_CLASS] != ELFCLASS64 || file.e_shstrndx >= file.e_shnum ||
-	    !read_at(fd, &table, sizeof(table), file.e_shoff + file.e_shstrndx * sizeof(table)) ||
-	    table.sh_size > NAMES_MAX)
-		return false;
-	names = malloc(table.sh_size + 1);
-	return names && read_at(fd, names, table.sh_size, table.sh_offset) &&
-	       memmem(names, table.sh_size, SECTION, sizeof(SECTION));
+	return at <= INT64_MAX && pread(*(const int *)f->arg, ret, n, (off_t)at) == (ssize_t)n;
 }
 
 static bool file_has_sequences(const char *path)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 
-	return fd >= 0 && has_sequences(fd);
+	return fd >= 0 && elf_has_section(&(struct elf_file){read_at, &fd}, SECTION);
 }
 
 /* Its name is in `name` then. In most containers the link can be read, but not followed. */

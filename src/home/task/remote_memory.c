@@ -9,6 +9,7 @@
 #include "remote_memory.h"
 #include "home/core/idmap.h"
 
+#include <linux/capability.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -20,7 +21,6 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "image/rights.h"
 
 #define COME_NS (20 * NSEC_PER_SEC)
 #define LEAVING_COMM "godwit-leaving"
@@ -53,7 +53,7 @@ static bool may_reach(pid_t caller, pid_t other)
 
 	return !getuid() || proc_read_uids(other, uids, gids) < 0 || uids[0] == getuid() || !idmap_are_ours(other) ||
 	       proc_read_status(caller, "CapEff", rights, sizeof(rights)) < 0 ||
-	       ((strtoull(rights, NULL, 16) & RIGHT(CAP_SYS_PTRACE)) && idmap_are_ours(caller));
+	       ((strtoull(rights, NULL, 16) & 1ULL << CAP_SYS_PTRACE) && idmap_are_ours(caller));
 }
 
 void remote_memory_needed(pid_t caller, const struct user_regs_struct *regs)

@@ -16,6 +16,7 @@ const struct control_method node_methods[] = {
     {"org.godwit.Address", method_address, ACCESS_ADMIN, false},
     {"org.godwit.Meet", method_meet, ACCESS_ADMIN, false},
     {"org.godwit.Forget", method_forget, ACCESS_ADMIN, false},
+    {"org.godwit.RenewKey", method_renew_key, ACCESS_ADMIN, false},
     {"org.godwit.Leave", method_leave, ACCESS_ADMIN, false},
     {"org.godwit.Nodes", method_nodes, ACCESS_ALL, false},
     {"org.godwit.Processors", method_processors, ACCESS_ALL, false},

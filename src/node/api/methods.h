@@ -17,6 +17,7 @@ extern const struct control_method node_methods[];
 
 /* methods_membership.c */
 void method_init(struct request *req);
+void method_renew_key(struct request *req);
 void method_token(struct request *req);
 void method_token_withdraw(struct request *req);
 void method_join(struct request *req);

@@ -15,6 +15,7 @@
 #include "node/core/json.h"
 #include "node/core/launcher.h"
 #include "methods.h"
+#include "node/core/key_monitor.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/balance/policy.h"
@@ -98,7 +99,7 @@ static void leave_end(struct node *n)
 	exec_end_client(n, 0); /* nobody could revoke their keys any more */
 	drain_set(n, DRAIN_ORDERED, false);
 	node_exit(n);
-	if (keys_forget(n->cfg.state_dir, &e) < 0)
+	if (key_monitor_forget(n, &e) < 0)
 		log_error("%s", e.text);
 	state_forget(n);
 	if (policy_open(n, &e) < 0 || state_save(n, &e) < 0)
@@ -160,6 +161,11 @@ void method_leave(struct request *req)
 	}
 	if (n->leaving) {
 		req_refuse(req, REASON_BUSY, "this node is leaving already");
+		return;
+	}
+	if (n->joining || n->renewal) {
+		req_refuse(req, REASON_BUSY, "this node is %s; try again in a moment",
+			   n->joining ? "still joining" : "renewing its key");
 		return;
 	}
 	n->leaving = true;

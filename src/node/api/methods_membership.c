@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Methods by which a node becomes a member, says where it is, and removes another: Init, Token, TokenWithdraw,
- * Join, Address, Meet, Forget.
+ * Join, Address, Meet, Forget, RenewKey.
  * Promise: what changes the keys or settings is on disk before it is answered. Must not: hand out a key.
  */
 #include <errno.h>
@@ -19,7 +19,9 @@
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/core/state.h"
-#include "node/cluster/token.h"
+#include "node/cluster/renewal.h"
+#include "node/core/key_monitor.h"
+#include "link/token_text.h"
 
 #define TOKEN_SECONDS (3 * 60 * 60)
 #define TOKEN_SECONDS_MAX (30 * 24 * 60 * 60)
@@ -93,7 +95,10 @@ void method_init(struct request *req)
 	if (own.port)
 		n->port = (uint16_t)own.port;
 	address_take(n, &own.wish);
-	if (keys_check_library(&e) < 0 || keys_init(n->cfg.state_dir, n->name, &e) < 0 || node_enter_new(n, &e) < 0) {
+	if (keys_check_library(&e) < 0 ||
+	    key_monitor_ask(n, NODE_FRAME(n, keys_init, &(struct wire_keys_init){wire_str(n->name)}), -1, NULL, &e) <
+		0 ||
+	    node_enter_new(n, &e) < 0) {
 		req_refuse_err(req, &e);
 		return;
 	}
@@ -102,22 +107,47 @@ void method_init(struct request *req)
 				 "fingerprint", keys_fingerprint(n->keys), "warnings", address_warnings(n, &own.wish)));
 }
 
+/* godwit-keys writes the reply, as a token would get the daemon the cluster's key. */
 void method_token(struct request *req)
 {
 	struct node *n = req->data;
-	int64_t expires, uses = 1, seconds = TOKEN_SECONDS;
+	int64_t uses = 1, seconds = TOKEN_SECONDS;
+	struct wire_keys_token m = {.address = wire_str(n->address), .port = n->port};
+	int fd = req_socket(req);
 	struct err e = {0};
-	char text[1024];
 
 	if (req_int(req, "uses", false, 1, TOKEN_USES_MAX, &uses) < 0 ||
 	    req_int(req, "seconds", false, 1, TOKEN_SECONDS_MAX, &seconds) < 0)
 		return;
+	m.uses = (uint32_t)uses;
+	m.seconds = (uint32_t)seconds;
 	if (!n->keys)
 		req_refuse(req, REASON_NO_CLUSTER, "this node belongs to no cluster; godwit init makes one");
-	else if (token_make(n, (unsigned)uses, (unsigned)seconds, text, sizeof(text), &expires, &e) < 0)
+	else if (fd < 0)
+		req_refuse(req, REASON_BUSY, "read the earlier replies before you ask for a token");
+	else if (key_monitor_ask(n, NODE_FRAME(n, keys_token, &m), fd, NULL, &e) < 0)
 		req_refuse_err(req, &e);
 	else
-		req_reply(req, json_pack("{s:s, s:I}", "token", text, "expires", (json_int_t)expires));
+		req_answered(req);
+}
+
+/* text NULL: all. How many, or -errno with e. */
+static int token_withdraw(struct node *n, const char *text, struct err *e)
+{
+	struct token_text which = {.id = 0};
+	int k;
+
+	if (text && token_decode(text, &which, e) < 0)
+		return e->code;
+	k = (int)key_monitor_ask(n, NODE_FRAME(n, keys_withdraw, (&(struct wire_keys_withdraw){!text, which.id})), -1,
+				 NULL, e);
+	if (k == 0 && text)
+		return err_reason(
+		    e, REASON_NODE_KEY, -ENOENT,
+		    "%s does not know the token: it is used up, expired or withdrawn, or another node made it. "
+		    "It names the node at %s",
+		    n->name, which.addresses[0]);
+	return k;
 }
 
 void method_token_withdraw(struct request *req)
@@ -245,4 +275,16 @@ void method_forget(struct request *req)
 		req_reply(
 		    req, json_pack("{s:s, s:o, s:o}", "node", name, "members", members_names(n), "warnings", warnings));
 	}
+}
+
+void method_renew_key(struct request *req)
+{
+	struct node *n = req->data;
+
+	if (!n->keys)
+		req_refuse(req, REASON_NO_CLUSTER, "this node belongs to no cluster");
+	else if (n->joining || n->leaving || n->renewal)
+		req_refuse(req, REASON_BUSY, "this node is joining, leaving or renewing its key already");
+	else
+		renewal_start(n, req);
 }

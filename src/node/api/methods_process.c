@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Methods about processes that move nothing: Processes, Where, Register, Auto, Pin, Treat.
+ * Methods about processes that move nothing: Where, Register, Auto, Pin, Treat.
  * Promise: the command line of a process is shown only as far as /proc shows it to everybody. Must not: start a move.
  */
 #include <errno.h>
@@ -142,55 +142,6 @@ json_t *method_guest(const struct node *n, const struct helper *h)
 
 	explain_guest(n, h, row);
 	return row;
-}
-
-static void list_tracked(struct node *n, struct tracked *t, void *arg)
-{
-	if (!tracked_ended_unseen(t))
-		(void)json_array_append_new(arg, method_tracked(n, t));
-}
-
-/* Processes that may be moved by hand: everything that is neither the kernel's nor ours. */
-static void list_others(struct node *n, json_t *list)
-{
-	struct sample_proc *p;
-	struct tracked t;
-	uid_t uids[4];
-	gid_t gids[4];
-	size_t i;
-
-	for (i = 0; i < n->sampler.n_procs; i++) {
-		p = &n->sampler.procs[i];
-		if (p->kernel || sample_is_unmovable(p->comm) || p->pid == 1 || proc_has_ended(p->state, p->threads) ||
-		    tracked_find(n, p->pid))
-			continue;
-		if (p->uid == (uid_t)-1 && proc_read_uids(p->pid, uids, gids) == 0)
-			p->uid = uids[0];
-		if (p->uid == (uid_t)-1) /* it has ended since the sample */
-			continue;
-		t = (struct tracked){.pid = p->pid, .ruid = p->uid};
-		(void)snprintf(t.comm, sizeof(t.comm), "%s", p->comm);
-		(void)json_array_append_new(list, method_tracked(n, &t));
-	}
-}
-
-void method_processes(struct request *req)
-{
-	struct node *n = req->data;
-	const struct helper *h;
-	bool all = false;
-	json_t *list;
-
-	if (req_bool(req, "all", false, &all) < 0)
-		return;
-	list = json_array();
-	tracked_each(n, list_tracked, list);
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
-			(void)json_array_append_new(list, method_guest(n, h));
-	if (all)
-		list_others(n, list);
-	req_reply(req, json_pack("{s:s, s:o}", "node", n->name, "processes", list));
 }
 
 void method_where(struct request *req)

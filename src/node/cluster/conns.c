@@ -103,6 +103,15 @@ struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t ev
 	return c;
 }
 
+int conn_replace_socket(struct conn *c, int fd, struct err *e)
+{
+	loop_remove(take_ptr(c->watch));
+	(void)close(c->fd);
+	c->fd = fd;
+	c->watch = loop_add_fd(c->node->loop, fd, EPOLLIN, conn_event, c);
+	return c->watch ? 0 : err_set(e, -EMFILE, "the daemon has too many open files");
+}
+
 static void name_found(void *arg, int fd, const struct err *e)
 {
 	struct conn *c = arg;

@@ -50,6 +50,7 @@ struct conn {
 struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t events); /* takes fd; NULL: no memory */
 /* Begins to connect to an address or a name, and waits for nothing. NULL: e says why. */
 struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e);
+int conn_replace_socket(struct conn *c, int fd, struct err *e) _must_check_; /* before TLS; takes fd */
 void conn_free(struct conn *c);
 void conn_fail(struct conn *c, const struct err *e); /* ends it and reports why */
 void conn_late(void *arg);

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Joining: both ends of a connection of kind J.
- * Promise: the cluster's key leaves only over TLS with a token's secret; a joiner stores nothing that does not have the
+ * A courier stands between them and the network (keys/carry.h), so JOIN_GRANT lacks the cluster's key here.
+ * Promise: a joiner stores nothing that does not have the
  * fingerprint of its token.
  */
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +23,9 @@
 #include "node/balance/policy.h"
 #include "reach.h"
 #include "node/core/state.h"
-#include "token.h"
-#include "token_text.h"
+#include "link/joining.h"
+#include "link/token_text.h"
+#include "node/core/key_monitor.h"
 
 /* What a node that has joined finds out of so many others, for so long at most. */
 #define LOOK_MAX 32
@@ -36,7 +37,7 @@
 struct join { /* one connection of kind J, or our own attempt */
 	struct node *node;
 	bool member;
-	uint64_t id; /* member: the token's */
+	uint64_t ticket; /* of the courier */
 	bool granted; /* member: to the node `name` */
 	/* joiner */
 	struct request *req;
@@ -53,40 +54,35 @@ struct join { /* one connection of kind J, or our own attempt */
 	uint64_t since_ns;
 };
 
-static void identity_text(char buf[static 17], uint64_t id)
-{
-	(void)snprintf(buf, 17, "%016" PRIx64, id);
-}
-
 /* ---- the member ---------------------------------------------------------------------------------------------- */
 
-static int begin_psk(struct conn *c, bool server, const uint8_t *secret, unsigned from, struct err *e)
+/* Gives the connection to a courier, and goes on by the socket of that. */
+static int begin_carried(struct conn *c, const struct buf *request, struct err *e)
 {
-	char identity[17];
-	int r;
+	struct key_answer answer;
+	int64_t r = key_monitor_ask(c->node, request, c->fd, &answer, e);
 
-	identity_text(identity, c->id);
-	r = link_new_psk(&c->link, c->fd, server, identity, secret, LINK_PSK_SIZE, e);
 	if (r < 0)
-		return r;
+		return (int)r;
+	c->join->ticket = (uint64_t)r;
+	r = conn_replace_socket(c, answer.fd, e);
+	if (r == 0)
+		r = link_new_joining(&c->link, c->fd, c->join->member, c->id, NULL, e);
+	if (r < 0)
+		return (int)r;
 	c->fd = -1;
-	link_set_accept(c->link, from);
 	c->state = CONN_TLS;
 	return 0;
 }
 
+/* An unknown token is answered like a wrong one: by silence and the end. */
 int join_accept(struct conn *c, struct err *e)
 {
-	struct token *t = token_find(c->node, c->id);
-
-	/* An unknown token is answered like a wrong one: by silence and the end. */
-	if (!t)
-		return err_set(e, -EKEYREJECTED, "an unknown token was shown");
 	c->join = calloc(1, sizeof(*c->join));
 	if (!c->join)
 		return err_set(e, -ENOMEM, "out of memory");
-	*c->join = (struct join){.node = c->node, .member = true, .id = c->id, .conn = c};
-	return begin_psk(c, true, t->secret, WIRE_FROM_JOINER, e);
+	*c->join = (struct join){.node = c->node, .member = true, .conn = c};
+	return begin_carried(c, NODE_FRAME(c->node, keys_accept, &(struct wire_keys_accept){c->id}), e);
 }
 
 static int refuse_join(struct conn *c, unsigned reason, const char *sentence, struct err *e)
@@ -105,8 +101,7 @@ static int grant_join(struct conn *c, struct err *e)
 	const struct policy_node *window[POLICY_WINDOW_MAX];
 	unsigned i, k = policy_freshest(n, window, POLICY_WINDOW_MAX);
 	_cleanup_free_ struct wire_node_entry *entries = calloc(k ? k : 1, sizeof(*entries));
-	struct wire_join_grant m = {
-	    .ca_cert = wire_str(ca->cert), .ca_key = wire_str(ca->key), .nodes = {.items = entries, .count = k}};
+	struct wire_join_grant m = {.ca_cert = wire_str(ca->cert), .nodes = {.items = entries, .count = k}};
 	int r;
 
 	if (!entries)
@@ -151,13 +146,11 @@ static bool name_taken(const struct node *n, const char *name)
 static int on_request(struct conn *c, const struct wire_join_request *m, struct err *e)
 {
 	struct node *n = c->node;
-	struct token *t = token_find(n, c->join->id);
+	struct err why = {0};
 	struct wire_list list = m->self;
 	struct wire_node_entry self;
 	char name[NODE_NAME_MAX + 1], text[ERR_TEXT_MAX];
 
-	if (!t)
-		return refuse_join(c, REASON_NODE_KEY, "the token has been used or has expired, or was withdrawn", e);
 	if (m->protocol != WIRE_PROTOCOL) {
 		(void)snprintf(text, sizeof(text), "the cluster speaks protocol %d, this node %u", WIRE_PROTOCOL,
 			       m->protocol);
@@ -179,8 +172,9 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 		    "a node was removed from this cluster, and since then it takes in none of version 0.1.0: "
 		    "install the same Godwit as here",
 		    e);
-	if (!--t->uses)
-		token_drop(n, t);
+	if (key_monitor_ask(n, NODE_FRAME(n, keys_grant, &(struct wire_keys_grant){c->join->ticket}), -1, NULL, &why) <
+	    0)
+		return refuse_join(c, why.reason, why.text, e);
 	if (fault_point(FAULT_JOIN_GRANT_SEND) < 0)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point join-grant-send");
 	log_info("node %s joins", name);
@@ -237,10 +231,11 @@ static int joiner_dial(struct join *j, struct err *e)
 int join_begin(struct conn *c, struct err *e)
 {
 	struct join *j = c->join;
+	const struct wire_keys_dial m = {.id = c->id, .secret = {j->token.secret, sizeof(j->token.secret)}};
 
 	if (!*j->own_address && (address_towards(c->fd, j->own_address) < 0 || address_is_loopback(j->own_address)))
 		address_find(j->own_address); /* over a tunnel, or on one machine */
-	return begin_psk(c, false, c->join->token.secret, WIRE_FROM_MEMBER, e);
+	return begin_carried(c, NODE_FRAME(c->node, keys_dial, &m), e);
 }
 
 int join_greet(struct conn *c, struct err *e)
@@ -296,6 +291,8 @@ void join_conn_failed(struct conn *c, const struct err *e)
 		return;
 	}
 	j->conn = NULL;
+	if (j->nodes) /* it has served */
+		return;
 	while (!secret && ++j->address < j->token.n_addresses)
 		if (joiner_dial(j, &why) == 0)
 			return;
@@ -326,18 +323,14 @@ void join_conn_freed(struct conn *c)
 		j->conn = NULL;
 }
 
-static char *copy_terminated(struct wire_bytes b)
-{
-	return strndup((const char *)b.data, b.len);
-}
-
 /* Makes this node a member with what was granted. */
 static int become_member(struct join *j, const struct wire_join_grant *m, struct err *e)
 {
 	struct node *n = j->node;
-	struct keys_pair ca = {.cert = copy_terminated(m->ca_cert), .key = copy_terminated(m->ca_key)};
+	const struct wire_keys_join join = {.ticket = j->ticket, .name = wire_str(j->name), .ca_cert = m->ca_cert};
+	_cleanup_free_ char *cert = strndup((const char *)m->ca_cert.data, m->ca_cert.len);
 	char fingerprint[KEYS_FINGERPRINT_SIZE];
-	int r = ca.cert && ca.key ? keys_fingerprint_of(ca.cert, fingerprint, e) : err_set(e, -ENOMEM, "out of memory");
+	int r = cert ? keys_fingerprint_of(cert, fingerprint, e) : err_set(e, -ENOMEM, "out of memory");
 
 	if (r == 0 && strcmp(fingerprint, j->token.fingerprint) != 0)
 		r = err_reason(e, REASON_NODE_KEY, -EKEYREJECTED,
@@ -346,8 +339,7 @@ static int become_member(struct join *j, const struct wire_join_grant *m, struct
 	if (r == 0 && fault_point(FAULT_JOIN_GRANTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point join-granted");
 	if (r == 0)
-		r = keys_join(n->cfg.state_dir, &ca, j->name, e);
-	keys_pair_release(&ca);
+		r = (int)key_monitor_ask(n, NODE_FRAME(n, keys_join, &join), -1, NULL, e);
 	if (r < 0)
 		return r;
 	(void)snprintf(n->name, sizeof(n->name), "%s", j->name);
@@ -398,6 +390,23 @@ static void joiner_look(void *arg)
 		joiner_tell(j);
 }
 
+/* The member has closed the connection when it has noted our key; until then it might turn us away. */
+static void joiner_greet(void *arg)
+{
+	struct join *j = arg;
+	struct node *n = j->node;
+
+	j->timer = j->conn ? loop_add_timer(n->loop, clock_mono_ns() + NSEC_PER_MSEC, joiner_greet, j) : NULL;
+	if (j->timer)
+		return;
+	if (j->conn)
+		conn_free(j->conn);
+	j->since_ns = clock_mono_ns();
+	for (struct peer *p = n->peers; p; p = p->next)
+		peer_ping(p);
+	joiner_look(j);
+}
+
 static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err *e)
 {
 	struct join *j = take_ptr(c->join);
@@ -407,7 +416,7 @@ static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err 
 	struct wire_node_entry one;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
 	struct err why = {0};
-	struct peer *p;
+	bool tells_key;
 
 	j->conn = NULL;
 	if (become_member(j, m, &why) < 0) {
@@ -416,24 +425,27 @@ static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err 
 	}
 	log_info("joined the cluster %.16s as %s", keys_fingerprint(n->keys), n->name);
 	key.key = (struct wire_bytes){keys_public(n->keys), KEYS_PUBLIC_SIZE};
-	if (wire_node_entry_next(&list, &one) && one.state & WIRE_STATE_NEWER &&
-	    wire_join_key_encode(&key, link_out(c->link)) == 0)
-		(void)!conn_flush(c, NULL);
+	tells_key = wire_node_entry_next(&list, &one) && one.state & WIRE_STATE_NEWER &&
+		    wire_join_key_encode(&key, link_out(c->link)) == 0;
 	list = m->nodes;
-	j->since_ns = clock_mono_ns();
 	j->nodes = json_array();
 	while (wire_node_entry_next(&list, &one)) {
 		wire_str_copy(name, sizeof(name), one.name);
 		wire_str_copy(address, sizeof(address), one.address);
 		(void)json_array_append_new(j->nodes, json_string(name));
 		policy_entry(n, &one, NULL);
-		p = json_array_size(j->nodes) <= LOOK_MAX ? peer_get(n, name, address, one.port) : NULL;
-		if (p)
-			peer_ping(p);
+		if (json_array_size(j->nodes) <= LOOK_MAX)
+			(void)peer_get(n, name, address, one.port);
 	}
 	state_save_peers(n);
-	joiner_look(j);
-	return err_set(e, -EPIPE, "done"); /* the connection has served */
+	j->timer = tells_key ? loop_add_timer(n->loop, clock_mono_ns(), joiner_greet, j) : NULL;
+	if (!j->timer) {
+		joiner_greet(j);
+		return err_set(e, -EPIPE, "done"); /* the connection has served */
+	}
+	j->conn = c;
+	c->join = j;
+	return 0;
 }
 
 static int on_refuse(struct conn *c, const struct wire_join_refuse *m, struct err *e)
@@ -456,6 +468,8 @@ int join_frame(struct conn *c, const struct wire_header *h, const uint8_t *body,
 		struct wire_join_key key;
 	} m;
 
+	if (c->join->nodes)
+		return err_set(e, -EPIPE, "done");
 	if (c->join->member && h->type == WIRE_JOIN_REQUEST &&
 	    wire_join_request_decode(&m.request, body, h->length) == 0)
 		return on_request(c, &m.request, e);

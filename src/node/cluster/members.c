@@ -65,7 +65,7 @@ static void add_bytes(struct statement *s, const void *p, size_t n)
 /* What is signed holds for one cluster, and for nothing else that a node may ever sign. */
 static void state_it(const struct node *n, const struct member *m, struct statement *ret)
 {
-	static const char what[] = "godwit member 1";
+	static const char what[] = KEYS_MEMBER_STATEMENT;
 	uint8_t time[8];
 
 	for (unsigned i = 0; i < sizeof(time); i++)
@@ -397,8 +397,14 @@ void members_hash(struct peer *p, uint64_t theirs)
 {
 	const struct wire_peer_members_ask m = {0};
 
+	p->members_hash = theirs;
 	if (theirs != hash_list(p->node->members))
 		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_ask, &m), NULL);
+}
+
+bool members_agrees(const struct peer *p)
+{
+	return peer_connected(p) && p->members_hash == hash_list(p->node->members);
 }
 
 void members_asked(struct peer *p)
@@ -524,6 +530,11 @@ static void to_hex(const uint8_t *p, size_t n, char *ret)
 {
 	for (size_t i = 0; i < n; i++)
 		(void)snprintf(ret + 2 * i, 3, "%02x", p[i]);
+}
+
+void members_key_text(const uint8_t key[static KEYS_PUBLIC_SIZE], char ret[static 2 * KEYS_PUBLIC_SIZE + 1])
+{
+	to_hex(key, KEYS_PUBLIC_SIZE, ret);
 }
 
 static bool from_hex(const json_t *o, const char *field, uint8_t *ret, size_t n)

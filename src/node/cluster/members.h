@@ -42,7 +42,7 @@ void members_second(struct node *n);
  * -ENOKEY: nobody has vouched for it. */
 int members_admit(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
 		  struct err *e) _must_check_;
-/* It has joined with a token of this node; whoever had the name before has left. */
+/* It has joined with a token of this node, or is this node with a new key; other keys of that name count no more. */
 void members_join(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE]);
 void members_note(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
 		  enum member_state state);
@@ -55,12 +55,14 @@ void members_check_process(struct tracked *t);
 bool members_joined_within(const struct node *n, const char *name, uint64_t ns); /* by the clock of the day */
 bool members_known(const struct node *n, const char *name); /* is there a member of that name? */
 json_t *members_names(const struct node *n); /* of those that count; an array */
+void members_key_text(const uint8_t key[static KEYS_PUBLIC_SIZE], char ret[static 2 * KEYS_PUBLIC_SIZE + 1]);
 bool members_strict(const struct node *n); /* was any node removed? */
 bool members_removed(const struct node *n, const char *name); /* is no member of that name left? */
 
 /* Messages of another node, and its greeting. */
 void members_greet(struct peer *p);
 void members_hash(struct peer *p, uint64_t hash);
+bool members_agrees(const struct peer *p); /* has it told that it has the same list? */
 void members_asked(struct peer *p);
 void members_told(struct peer *p, const struct wire_peer_members *m);
 

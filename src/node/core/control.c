@@ -29,7 +29,7 @@
 
 enum client_state {
 	CLIENT_READS, /* no whole request is there */
-	CLIENT_READY, /* one is, and waits for its turn */
+	CLIENT_READY, /* one is, or the next part of an answer, and waits for its turn */
 	CLIENT_BUSY, /* one is being done */
 	CLIENT_LOST, /* the loop is to end the connection */
 };
@@ -157,8 +157,8 @@ static void client_settle(struct control_client *c)
 {
 	struct control *k = c->control;
 	bool begun = c->in.len > 0;
-	enum client_state state = c->state == CLIENT_LOST                           ? CLIENT_LOST
-				  : c->busy                                         ? CLIENT_BUSY
+	enum client_state state = c->state == CLIENT_LOST ? CLIENT_LOST
+				  : c->busy               ? (c->busy->part ? CLIENT_READY : CLIENT_BUSY)
 				  : begun && memchr(buf_head(&c->in), 0, c->in.len) ? CLIENT_READY
 				  : c->ended && !c->out.len                         ? CLIENT_LOST
 										    : CLIENT_READS;
@@ -238,6 +238,35 @@ static json_t *params_message(json_t *reply)
 void req_reply(struct request *req, json_t *reply)
 {
 	req_finish(req, params_message(reply));
+}
+
+void req_write(struct request *req, const void *p, size_t n)
+{
+	struct control_client *c = req->client;
+
+	if (c && !req->oneway && c->state != CLIENT_LOST && (!p || buf_append(&c->out, p, n) < 0))
+		c->state = CLIENT_LOST;
+}
+
+void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg))
+{
+	req->part = part;
+	client_flush(req->client);
+}
+
+int req_socket(const struct request *req)
+{
+	return !req->client || req->oneway ? -EPIPE : req->client->out.len ? -EAGAIN : req->client->fd;
+}
+
+void req_answered(struct request *req)
+{
+	struct control_client *c = req->client;
+
+	req->oneway = true;
+	req_finish(req, NULL);
+	if (c)
+		client_flush(c);
 }
 
 void req_continue(struct request *req, json_t *reply)
@@ -459,6 +488,14 @@ static struct control_client *next_client(const struct control *c)
 	return best;
 }
 
+static void take_part(struct control_client *c)
+{
+	void (*part)(struct request * req, void *gone_arg) = c->busy->part;
+
+	c->busy->part = NULL;
+	part(c->busy, c->busy->gone_arg);
+}
+
 static void control_turn(void *arg, int fd, uint32_t events)
 {
 	struct control *c = arg;
@@ -476,7 +513,10 @@ static void control_turn(void *arg, int fd, uint32_t events)
 		return;
 	}
 	k->turn = k->user->turn = ++c->turn;
-	client_serve(k);
+	if (k->busy)
+		take_part(k);
+	else
+		client_serve(k);
 }
 
 /* Reads what there is. */

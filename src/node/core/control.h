@@ -41,6 +41,7 @@ struct request {
 	/* Called once, by the loop, if the client goes before the final answer; may give the final answer itself. */
 	void (*gone)(struct request *req, void *arg);
 	void *gone_arg;
+	void (*part)(struct request *req, void *gone_arg); /* req_go_on() */
 };
 
 enum control_access { ACCESS_ALL, ACCESS_ADMIN };
@@ -66,6 +67,15 @@ void req_refuse(struct request *req, unsigned reason, const char *fmt, ...) _pri
 /* The same from an error: e->reason, or "internal" without one. */
 void req_refuse_err(struct request *req, const struct err *e);
 void req_invalid(struct request *req, const char *parameter);
+/* A final answer in parts, each in a turn of its own, for one that takes long to make. req_write() sends a piece of its
+ * text, and req_go_on() has `part` called in the client's next turn, unless it goes. The last piece ends with a NUL,
+ * and req_answered() follows it. p NULL: memory is short, and the connection ends. */
+void req_write(struct request *req, const void *p, size_t n);
+void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg));
+/* For a final answer that another process writes: the client's socket, which stays ours. -EAGAIN: earlier answers are
+ * still waiting; -EPIPE: nobody wants one. */
+int req_socket(const struct request *req) _must_check_;
+void req_answered(struct request *req); /* frees it, and sends nothing */
 /* One reply that is not the last. Takes over reply. */
 void req_continue(struct request *req, json_t *reply);
 

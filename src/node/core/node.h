@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The daemon's state. Each part has a header of its own; what only one of them needs is behind a pointer.
- * Promise: everything runs in one thread, in the callbacks of one loop; no function of a part blocks.
- * Must not: be included by anything outside src/node.
+ * Promise: everything runs in one thread, in the callbacks of one loop; no function of a part blocks, except
+ * key_monitor.c. Must not: be included by anything outside src/node.
  */
 #ifndef GODWIT_NODE_NODE_H
 #define GODWIT_NODE_NODE_H
@@ -32,7 +32,9 @@ struct node {
 	uint64_t started_ns; /* CLOCK_MONOTONIC */
 
 	/* who we are; state.c */
-	struct keys *keys; /* NULL: in no cluster */
+	struct keys *keys; /* NULL: in no cluster; the private ones are not here */
+	int keys_fd; /* key_monitor.c */
+	struct loop_watch *keys_watch;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
 	char old_address[NODE_NAME_MAX + 1]; /* before its last change; "": there was none */
 	char given[NODE_NAME_MAX +
@@ -72,7 +74,7 @@ struct node {
 	struct loop_watch *listen_watch;
 	int listen_fd;
 	struct members *members; /* cluster/members.c; NULL: in no cluster */
-	struct token *tokens;
+	struct renewal *renewal; /* cluster/renewal.c; NULL: none is under way */
 	struct join *joining; /* our own attempt, NULL: none */
 	struct move *moves;
 	struct offer *offers;

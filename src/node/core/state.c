@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "config.h"
 #include "json.h"
+#include "key_monitor.h"
 #include "node.h"
 #include "node/cluster/peers.h"
 #include "node/balance/speed.h"
@@ -129,8 +130,8 @@ static void load_place(struct node *n, const json_t *doc)
 
 int state_check_readable(const struct node *n, struct err *e)
 {
-	static const char *const names[] = {"ca.crt",     "ca.key",       "node.crt",     "node.key",      "node.json",
-					    "peers.json", "members.json", "clients.json", "families.json", "auto.json"};
+	static const char *const names[] = {"ca.crt",       "node.crt",     "node.json",     "peers.json",
+					    "members.json", "clients.json", "families.json", "auto.json"};
 	char path[300];
 
 	for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
@@ -144,7 +145,7 @@ int state_check_readable(const struct node *n, struct err *e)
 
 static int load_keys(struct node *n, struct err *e)
 {
-	int r = keys_load(&n->keys, n->cfg.state_dir, e);
+	int r = key_monitor_load(n, e);
 
 	if (r < 0 && r != -ENOENT && keys_check_library(e) < 0)
 		return e->code;

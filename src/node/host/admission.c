@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/prompt.h"
 #include "admission.h"
+#include "bounds.h"
 #include "node/core/compress.h"
 #include "node/core/config.h"
 #include "exec.h"
@@ -277,11 +278,16 @@ int admission_reload(struct node *n, struct err *e)
 {
 	static struct settings s; /* too big for a stack */
 	unsigned files = 0;
+	bool other_cpus;
 
 	if (config_read(&n->cfg, false, &s, &files, e) < 0)
 		return e->code;
 	settings_late(&n->settings, &s, log_needs_restart, NULL);
+	other_cpus = s.guests_each_cpus != n->settings.guests_each_cpus ||
+		     s.guests_user_cpus != n->settings.guests_user_cpus;
 	n->settings = s;
+	if (other_cpus)
+		bounds_reloaded(n);
 	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : s.node_memory, s.guests_keep_cpus, s.guests_keep_memory);
 	policy_reconfigure(n);

@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The memory that guests use together, and what happens when the host has no more of it.
- * Promise: guests are sent home while there still is memory to do it in, the biggest first; the control group's limit,
- * where there is one, follows what the host can give, so that a guest that is faster hits its own bound and not the
- * host. Must not: take memory from a process of this node, nor refuse a guest (that is the policy's).
+ * Promise: guests are sent home while there still is memory to do it in: first the one whose growth took it, else the
+ * biggest; the control group's limit, where there is one, follows what the host can give, so that a guest that is
+ * faster hits its own bound and not the host. Must not: take memory from a process of this node, nor refuse a guest
+ * (that is the policy's).
  *
  *   free memory of the host, in percent of all:
  *   below 6   a guest that spills gives back memory        (its budget; at least 48 MiB)
  *   above 5   new guests are let in                        (policy, reserve_percent)
  *   below 3   a process is sent to a better node           (policy, usher_percent)
- *   below 2   the biggest guest is sent home at once       (the mark; at least 20 MiB, for that takes memory too)
+ *   below 2   that guest is sent home at once              (the mark; at least 20 MiB, for that takes memory too)
  *   below 1   guests get no more: they wait                (the bound, the limit of the control group; at least 16 MiB)
  *
  * The kernel wakes the daemon when guests come to the mark, and when one waits at the bound (memcg_event.c). Who waits
- * there goes home, and so does the biggest; when their agents have told them to stop, the bound is raised by little and
- * little, so that they get the page that they wait for, stop, and leave. godwit-launcher ends the wait by the kernel's
- * means if nobody else does (src/launch/patience.h). A page that the kernel needs for a system call is refused at the
- * bound at once; that is why the mark comes before it.
+ * there goes home, unless another one's growth is the cause; when their agents have told them to stop, the bound is
+ * raised by little and little, so that they get the page that they wait for, stop, and leave. godwit-launcher ends the
+ * wait by the kernel's means if nobody else does (src/launch/patience.h). A page that the kernel needs for a system
+ * call is refused at the bound at once; that is why the mark comes before it.
  *
  * While the host's own processes grow, the mark is higher by what they take until the biggest guest has left. The bound
  * is set anew with each sample. Free memory is looked at as often as needed, so that nobody who writes new
@@ -36,6 +37,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/threads.h"
+#include "bounds.h"
 #include "guest_memory.h"
 #include "node/move/helpers.h"
 #include "memcg_event.h"
@@ -56,6 +58,10 @@
 #define SLACK (512ULL << 10) /* pages that the kernel has taken in advance for each CPU, about */
 #define STOP_NS (20 * NSEC_PER_MSEC) /* in which an agent tells its guest to stop, if it has a processor */
 #define RAISES_MAX 6 /* doublings of that: the longest wait is far below the launcher's patience */
+#define GROWN (8ULL << 20) /* bytes more than some seconds ago, from which a guest counts as growing */
+#define LOOK_EACH_NS (NSEC_PER_MSEC / 2) /* more between two looks, for each guest that a bound has us look at */
+#define ARRIVAL_NS (60 * NSEC_PER_SEC) /* in which its memory follows a guest, mostly */
+#define FREE_NS (200 * NSEC_PER_MSEC) /* until a process that ends has freed its first pages, on a busy node */
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* a guest that has not gone by then is asked once more */
 
 static const char *group_file(const struct guest_memory *r, const char *v1, const char *v2, char *buf, size_t cap)
@@ -130,8 +136,8 @@ void guest_memory_close(struct node *n)
 	n->sampler.beside = 0;
 }
 
-/* Not by the last sample, which lacks a guest that has just come. 0: there is none. */
-static pid_t find_guest(const struct helper *h, struct proc_stat *ret)
+/* Not by the last sample, which lacks a guest that has just come. */
+pid_t guest_memory_find(const struct helper *h, struct proc_stat *ret)
 {
 	_cleanup_fclose_ FILE *children = h->guest ? NULL : proc_open_children(h->os_pid, h->os_pid);
 
@@ -148,7 +154,7 @@ static uint64_t guest_memory(const struct helper *h)
 {
 	struct proc_stat st;
 
-	if (!find_guest(h, &st))
+	if (!guest_memory_find(h, &st))
 		return h->rss;
 	return st.rss_pages > 0 ? (uint64_t)(st.rss_pages * h->node->sampler.page_size) : 0;
 }
@@ -171,21 +177,27 @@ static uint64_t read_used(const struct node *n)
 	return used;
 }
 
-uint64_t guest_memory_left(const struct node *n)
+/* Free memory, less what is still to follow the guests that have come within that time. */
+static uint64_t left_after_arrivals(const struct node *n, uint64_t within_ns)
 {
-	uint64_t left = n->sampler.mem_free;
+	uint64_t left = n->sampler.mem_free, now = clock_mono_ns();
 	const struct helper *h;
 
 	for (h = n->helpers; h; h = h->next) {
 		uint64_t has, comes;
 
-		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns)
+		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns || now - h->arrived_ns > within_ns)
 			continue;
 		has = guest_memory(h);
 		comes = h->rss > has ? h->rss - has : 0;
 		left = left > comes ? left - comes : 0;
 	}
 	return left;
+}
+
+uint64_t guest_memory_left(const struct node *n)
+{
+	return left_after_arrivals(n, UINT64_MAX);
 }
 
 static uint64_t part_of(const struct node *n, unsigned percent, uint64_t least)
@@ -233,26 +245,65 @@ bool guest_memory_relieves(const struct helper *h)
 	return h->relieve_ns && clock_mono_ns() - h->relieve_ns < AGAIN_NS;
 }
 
-/* Its agent stops it at once: it does not grow while its home gets ready. */
-static void send_home(struct helper *h, uint64_t memory)
+void guest_memory_send_home(struct helper *h, unsigned reason)
 {
-	struct wire_helper_evict m = {.reason = REASON_HOST_MEMORY};
-	struct node *n = h->node;
-
 	h->relieve_ns = clock_mono_ns();
-	n->room->raises = 0; /* it is not to wait for the slowness of an earlier guest's agent */
-	log_info("guest %lld (%s) of %s is sent home: it uses %llu MiB, and this node has only %llu MiB free",
-		 (long long)h->pid, h->comm, h->home, (unsigned long long)memory >> 20,
-		 (unsigned long long)n->sampler.mem_free >> 20);
-	if (helper_send(h, NODE_FRAME(n, helper_evict, &m), -1) < 0)
+	h->node->room->raises = 0; /* it is not to wait for the slowness of an earlier guest's agent */
+	if (helper_send(h, NODE_FRAME(h->node, helper_evict, &(struct wire_helper_evict){reason}), -1) < 0)
 		log_warn("the agent of guest %lld takes no order", (long long)h->pid);
 }
 
-/* Sends the biggest guest home, unless what those on their way will give back is enough. */
-static void evict_biggest(struct node *n, uint64_t missing)
+/* Its agent stops it at once: it does not grow while its home gets ready. */
+static void send_home(struct helper *h, uint64_t memory)
+{
+	log_info("guest %lld (%s) of %s is sent home: it uses %llu MiB, and this node has only %llu MiB free",
+		 (long long)h->pid, h->comm, h->home, (unsigned long long)memory >> 20,
+		 (unsigned long long)h->node->sampler.mem_free >> 20);
+	guest_memory_send_home(h, REASON_HOST_MEMORY);
+}
+
+/* What it has taken lately; 0 if that is little. Pages that follow it from home are no growth. */
+static uint64_t growth_of(const struct helper *h, uint64_t memory)
+{
+	uint64_t had = h->had ? h->had : h->rss;
+
+	return memory > had + GROWN ? memory - had : 0;
+}
+
+/* The guest that has grown most, which may be leaving already. NULL: none has, or the host's own processes take more.
+ */
+static struct helper *find_cause(const struct node *n)
+{
+	uint64_t most = growth_expected(&n->room->growth, leave_ms(n)), growth;
+	struct helper *cause = NULL;
+
+	for (struct helper *h = n->helpers; h; h = h->next) {
+		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns &&
+		    (growth = growth_of(h, guest_memory(h))) > most) {
+			cause = h;
+			most = growth;
+		}
+	}
+	return cause;
+}
+
+/* The memory of a guest that has left is free only when the kernel has ended its process. */
+static bool is_being_freed(const struct node *n)
+{
+	return clock_mono_ns() < n->room->freed_ns;
+}
+
+void guest_memory_gone(const struct helper *h)
+{
+	if (guest_memory_relieves(h))
+		h->node->room->freed_ns = clock_mono_ns() + FREE_NS;
+}
+
+/* Sends a guest home, unless what those on their way will give back is enough. */
+static void make_room(struct node *n, uint64_t missing)
 {
 	uint64_t going = 0, most = 0, memory;
-	struct helper *h, *biggest = NULL;
+	struct helper *h, *biggest = NULL, *cause;
 
 	for (h = n->helpers; h; h = h->next) {
 		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns)
@@ -265,9 +316,13 @@ static void evict_biggest(struct node *n, uint64_t missing)
 			most = memory;
 		}
 	}
-	if (!biggest || going >= missing)
+	if (!biggest || going >= missing || is_being_freed(n))
 		return;
-	send_home(biggest, most);
+	cause = find_cause(n);
+	if (cause && !guest_memory_relieves(cause))
+		send_home(cause, guest_memory(cause));
+	else
+		send_home(biggest, most);
 }
 
 static void write_bound(struct node *n, uint64_t bound)
@@ -291,7 +346,7 @@ static bool at_bound(const struct node *n)
 static bool waits_for_memory(const struct helper *h)
 {
 	struct proc_stat st;
-	_cleanup_thread_walk_ struct thread_walk threads = {.pid = find_guest(h, &st)};
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = guest_memory_find(h, &st)};
 
 	for (pid_t tid; (tid = thread_walk_next(&threads));)
 		if (proc_read_stat(tid, &st) == 0 && st.state == 'D')
@@ -323,14 +378,15 @@ static void release_stuck(struct node *n)
 {
 	struct guest_memory *r = n->room;
 	uint64_t now = clock_mono_ns();
+	bool has_cause = find_cause(n) || is_being_freed(n);
 	struct helper *h;
 
 	if (!r->stuck_ns)
 		r->stuck_ns = now;
-	evict_biggest(n, part_of(n, MARK_PERCENT, MARK_LEAST));
+	make_room(n, part_of(n, MARK_PERCENT, MARK_LEAST));
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !guest_memory_relieves(h) &&
-		    waits_for_memory(h))
+		    (!has_cause || growth_of(h, guest_memory(h))) && waits_for_memory(h))
 			send_home(h, guest_memory(h));
 	if (now - r->stuck_ns >= STOP_NS)
 		raise_bound(n, now);
@@ -341,15 +397,15 @@ static void look_now(struct node *n);
 static void check_memory(void *arg)
 {
 	struct node *n = arg;
-	uint64_t mark, mem_free, wait;
+	uint64_t mark, mem_free, wait, left = bounds_enforce(n);
 
 	n->room->look = NULL;
 	sampler_memory(&n->sampler);
 	note_growth(n);
 	mark = room_mark(n);
-	mem_free = n->sampler.mem_free;
+	mem_free = left_after_arrivals(n, ARRIVAL_NS); /* its pages do not wait while another guest leaves */
 	if (mem_free < mark)
-		evict_biggest(n, mark - mem_free);
+		make_room(n, mark - mem_free);
 	if (at_bound(n)) {
 		release_stuck(n);
 		mem_free = mark; /* the next look is soon */
@@ -359,6 +415,8 @@ static void check_memory(void *arg)
 			memcg_event_set(n, read_used(n) + mem_free - mark, look_now);
 	}
 	wait = mem_free > mark ? (mem_free - mark) * 1000 / FASTEST * NSEC_PER_MSEC : 0;
+	if (left < FASTEST)
+		wait = MIN(wait, left * NSEC_PER_SEC / FASTEST + helpers_guests(n) * LOOK_EACH_NS);
 	if (wait < NSEC_PER_SEC) /* else the next sample is sooner */
 		n->room->look = loop_add_timer(n->loop, clock_mono_ns() + (wait > LOOK_MIN_NS ? wait : LOOK_MIN_NS),
 					       check_memory, n);
@@ -403,7 +461,8 @@ uint64_t guest_memory_needed(const struct node *n, uint64_t bytes)
 void guest_memory_give_budget(struct helper *h)
 {
 	struct node *n = h->node;
-	uint64_t has = guest_memory(h), keeps = part_of(n, SPILL_PERCENT, SPILL_LEAST), sharers = 0;
+	uint64_t most = bounds_memory_of(h), has = guest_memory(h), keeps = part_of(n, SPILL_PERCENT, SPILL_LEAST),
+		 sharers = 0;
 	struct wire_helper_budget m;
 
 	for (const struct helper *other = n->helpers; other; other = other->next)
@@ -411,8 +470,19 @@ void guest_memory_give_budget(struct helper *h)
 	sampler_memory(&n->sampler);
 	m.bytes = n->sampler.mem_free > keeps ? has + (n->sampler.mem_free - keeps) / MAX(sharers, 1)
 					      : MAX(has - MIN(has, keeps - n->sampler.mem_free), BUDGET_LEAST);
+	m.bytes = MIN(m.bytes, MAX(most - most / 8, BUDGET_LEAST)); /* it spills before it is at its bound */
 	if (helper_send(h, NODE_FRAME(n, helper_budget, &m), -1) == 0 && has <= m.bytes)
 		h->relieve_ns = 0;
+}
+
+static void note_sizes(struct node *n)
+{
+	for (struct helper *h = n->helpers; h; h = h->next) {
+		uint64_t has = h->greeted && h->kind == HELPER_AGENT && h->arrived_ns ? guest_memory(h) : 0;
+
+		has = MAX(has, h->rss);
+		h->had = !h->arrived_ns ? 0 : h->had && has > h->had ? h->had + (has - h->had) / 8 : has;
+	}
 }
 
 void guest_memory_second(struct node *n)
@@ -426,6 +496,7 @@ void guest_memory_second(struct node *n)
 		guest_memory_close(n);
 		return;
 	}
+	note_sizes(n);
 	r->used = read_used(n);
 	sampler_guests(&n->sampler, r->dir, r->v2 ? r->used : 0);
 	if (!r->stuck_ns)

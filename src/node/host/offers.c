@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/sock.h"
 #include "admission.h"
+#include "bounds.h"
 #include "node/core/config.h"
 #include "evict.h"
 #include "guest_memory.h"
@@ -54,8 +55,7 @@ struct offer {
 	uint64_t bytes;
 	bool automatic;
 	int64_t mono_ahead_ns; /* home's clock, of ours; the offer's way makes it seem less */
-	char job[17]; /* which shares cpu_milli of the processors; "": there is no such limit */
-	uint32_t cpu_milli;
+	struct job_share job;
 	struct cpu_features shown; /* all that its guest may see; n is 0: this CPU has no more */
 	uint8_t psk[LINK_PSK_SIZE];
 	pid_t agent; /* process id, 0: not known yet */
@@ -213,21 +213,6 @@ static void accept_offer(struct node *n, const char *home, uint64_t mig, uint64_
 		(void)!peer_send(p, NODE_FRAME(n, peer_accept, &a), NULL);
 }
 
-static void set_limit(struct node *n, const struct wire_launch_limit *m)
-{
-	if (!launcher_tell(n, NODE_FRAME(n, launch_limit, m)) && m->cpu_milli)
-		log_some(LOG_WARN_, "the launcher takes no request, so the CPU limit of a job does not hold here");
-}
-
-/* The agent has a process that is to be the guest: it, and what it makes, get no more than their job may have. */
-static void limit_guest(const struct offer *o)
-{
-	struct wire_launch_limit m = {.pid = o->agent, .job = wire_str(o->job), .cpu_milli = o->cpu_milli};
-
-	if (o->job[0])
-		set_limit(o->node, &m);
-}
-
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *w)
 {
 	struct offer *o = find_offer(h->node, w->mig);
@@ -246,7 +231,7 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 		drop_offer(o, REASON_FAULT, "fault point agent-prepared");
 		return;
 	}
-	limit_guest(o);
+	bounds_hold(h, &o->job);
 	enter_state(o, OFFER_LINK);
 	accept_offer(o->node, o->home, o->mig, o->link_id, o->psk, sizeof(o->psk));
 	if (fault_point(FAULT_ACCEPT_SENT) < 0)
@@ -255,17 +240,19 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 
 void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job *m)
 {
-	struct wire_launch_limit anew = {.job = m->job, .cpu_milli = m->cpu_milli};
+	struct job_share job = {.cpu_milli = m->cpu_milli};
 	struct offer *o = find_offer(n, m->mig);
+	struct helper *h;
 
+	wire_str_copy(job.name, sizeof(job.name), m->job);
 	if (!m->mig)
-		set_limit(n, &anew);
+		bounds_change_job(n, &job);
 	if (!o || strcmp(o->home, p->name) != 0)
 		return; /* the offer was refused, or given up */
-	wire_str_copy(o->job, sizeof(o->job), m->job);
-	o->cpu_milli = m->cpu_milli;
-	if (o->state > OFFER_PREPARE) /* the agent was quicker than this message */
-		limit_guest(o);
+	o->job = job;
+	if (o->state > OFFER_PREPARE &&
+	    (h = helper_find_pid(n, HELPER_AGENT, o->agent))) /* it was quicker than this message */
+		bounds_hold(h, &job);
 }
 
 void offers_link(struct node *n, int fd, uint64_t link_id)
@@ -312,6 +299,7 @@ void offers_helper_status(struct helper *h)
 
 void offers_guest_gone(const struct helper *h)
 {
+	guest_memory_gone(h);
 	if (!find_offer(h->node, h->mig))
 		guest_done(h->node, h->mig, false);
 }
@@ -342,7 +330,7 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 	cpu_features_take(ret_shown, w->cpu_features.data, w->cpu_features.len);
 	if (admission_check_cpu(n, home, ret_shown, e) < 0) /* first, as it lasts, and the doctor asks for it */
 		return e->code;
-	if (admission_check(n, home, user, e) < 0)
+	if (admission_check(n, home, user, e) < 0 || bounds_admit(n, user, w->bytes, e) < 0)
 		return e->code;
 	if (w->automatic && evicted_lately(n, home, w->pid))
 		return err_reason(e, REASON_EVICTED, -EBUSY, "an administrator of %s has sent it away", n->name);

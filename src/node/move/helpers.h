@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "wire/wire.h"
 #include "node/core/config.h"
+#include "node/host/bounds.h"
 #include "node/process/call_rate.h"
 #include "relink.h"
 #include "safety.h"
@@ -75,6 +76,10 @@ struct helper {
 	struct json_t *channels; /* a shepherd's that are lent, as in the method Why; NULL: not told */
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
+	uid_t guest_uid; /* host/bounds.c; 0: not looked up */
+	struct job_share job; /* an agent's */
+	bool is_job_known;
+	uint64_t had; /* an agent's: the memory of its guest some seconds ago; 0: not known */
 	bool chosen; /* an agent's: a policy has sent its guest for its speed */
 	bool barred; /* an agent's: it has had HELPER_NO_DIRECT since it asked for an opener */
 	bool forked; /* it waits for a link that no offer knows of */
@@ -94,7 +99,7 @@ struct helper {
 	unsigned stuck; /* why it was not taken away then */
 	char no_place[160]; /* what its home has said then, if no node has the memory; else "" */
 	struct eviction *eviction; /* an administrator waits for that; NULL: none */
-	uint64_t relieve_ns; /* it was sent home for want of memory; 0: never */
+	uint64_t relieve_ns; /* it was sent home for want of memory, or for a bound; 0: never */
 };
 
 int helpers_open(struct node *n, struct err *e) _must_check_;

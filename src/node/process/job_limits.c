@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Processors: each host gets a part of the job's limit, by the number of the job's guests that it has; its kernel holds
- * them to it (src/launch/jobs.c). Memory: guests come home while they have more together than the job has left, and
+ * them to it (src/launch/quotas.c). Memory: guests come home while they have more together than the job has left, and
  * here the kernel does what the limit is for.
  * Promise: a host that has missed its part is told again within AGAIN_NS. Must not: change the job's own control group.
  */

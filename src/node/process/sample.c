@@ -37,6 +37,7 @@
 #define WAITS_THREADS 256 /* of more, these stand for all */
 #define SLEEPS 8 /* samples that found a process asleep; then one in 4 looks at it, */
 #define SLEEPS_LONG 64 /* and after so many one in 16 */
+#define SLEEPERS_MOST 128 /* looked at in one sample, about; four times as many if one seems to have woken */
 
 int sample_parse_schedstat(const char *text, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 {
@@ -405,8 +406,8 @@ struct sample_proc *sampler_find(const struct sampler *s, pid_t pid)
 /* 15 characters are all that the kernel keeps. */
 bool sample_is_godwit(const char *comm)
 {
-	static const char *const names[] = {"godwitd", "godwit-launcher", "godwit-shepherd", "godwit-agent",
-					    "godwit-init"};
+	static const char *const names[] = {"godwitd",      "godwit-launcher", "godwit-shepherd",
+					    "godwit-agent", "godwit-init",     "godwit-keys"};
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(names); i++)
@@ -602,9 +603,11 @@ static void settle_sample(struct sampler *s, size_t known)
 	uint64_t load = 0;
 	size_t i, n = 0;
 
+	s->sleepers = 0;
 	for (i = 0; i < s->n_procs; i++) {
 		if (s->procs[i].seen != s->count)
 			continue;
+		s->sleepers += s->procs[i].slept && !s->procs[i].kernel;
 		if (!s->procs[i].godwit && !s->procs[i].kernel)
 			load += s->procs[i].load_milli;
 		s->procs[n++] = s->procs[i];
@@ -637,28 +640,35 @@ static bool somebody_woke(const struct sampler *s, const char *loadavg)
 }
 
 /* The file ends with the number of tasks and the newest pid: proc_loadavg(5). While those stay, none has come or gone.
- * lxcfs replaces it by one that lags. */
+ * lxcfs replaces it by one that lags. Among thousands of sleepers, one that has only gone is not worth a listing. */
 static bool same_tasks(struct sampler *s, const char *loadavg)
 {
 	const char *tasks = strchr(loadavg, '/');
-	bool same = tasks && !strcmp(tasks, s->tasks);
+	const char *newest = strrchr(loadavg, ' '), *was = strrchr(s->tasks, ' ');
+	bool same = tasks && (!strcmp(tasks, s->tasks) ||
+			      (s->sleepers > 8 * SLEEPERS_MOST && newest && was && !strcmp(newest, was)));
 	struct statfs fs;
 
 	(void)snprintf(s->tasks, sizeof(s->tasks), "%s", tasks ? tasks : "");
 	return same && statfs("/proc/loadavg", &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
 }
 
-/* Is it not looked at this time? Those of families are, always: the end of one is told at once. */
-static bool sleeps_on(const struct sampler *s, const struct sample_proc *p)
+/* Is it not looked at this time? Those of families are, always: the end of one is told at once. Where thousands sleep,
+ * they take turns. */
+static bool sleeps_on(const struct sampler *s, const struct sample_proc *p, bool woke)
 {
-	uint32_t every = p->slept >= SLEEPS_LONG ? 16 : p->slept >= SLEEPS ? 4 : 1;
+	uint32_t every = woke ? 1 : p->slept >= SLEEPS_LONG ? 16 : p->slept >= SLEEPS ? 4 : 1;
 
-	return (p->kernel && s->count % 64) || (!p->family && (s->count + (uint32_t)p->pid) % every);
+	if (p->kernel && s->count % 64)
+		return true;
+	if (p->slept)
+		every = MAX(every, s->sleepers / (woke ? 4 * SLEEPERS_MOST : SLEEPERS_MOST));
+	return !p->family && (s->count + (uint32_t)p->pid) % every;
 }
 
 static void sample_again(struct sampler *s, int proc, struct sample_proc *p, bool woke, uint64_t now_ns)
 {
-	if ((sleeps_on(s, p) && (p->kernel || !woke)) || sample_known(s, proc, p, now_ns) == 0)
+	if (sleeps_on(s, p, woke) || sample_known(s, proc, p, now_ns) == 0)
 		p->seen = s->count;
 }
 

@@ -54,6 +54,7 @@ struct sampler {
 	struct sample_proc *procs; /* ascending pid */
 	size_t n_procs, cap;
 	uint32_t count; /* samples so far */
+	uint32_t sleepers; /* in the last one */
 	uint64_t last_ns;
 	char tasks[32]; /* the end of /proc/loadavg then */
 	long tick_hz, page_size;

@@ -17,6 +17,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/timex.h>
 #include <sys/utsname.h>
@@ -38,6 +39,7 @@
 #include "trial.h"
 
 #define PIDS 4194304 /* what systemd sets; include/linux/threads.h, PID_MAX_LIMIT */
+#define DISK_LEAST (64U << 10) /* bytes */
 #define CONTAINERS "in a container, see docs/containers.md"
 
 #ifndef UFFD_USER_MODE_ONLY
@@ -117,6 +119,32 @@ static void probe_keys(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "this node is %s of the cluster %s", n->name, keys_fingerprint(n->keys));
 	else
 		set_finding(f, WARN, "godwit init, or godwit join -", "this node belongs to no cluster");
+}
+
+static void probe_disk(const char *dir, const char *loss, struct finding *f)
+{
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) < 0)
+		set_finding(f, FAIL, "make it again, then restart godwit-launcher and godwitd",
+			    "%s cannot be looked at: %s", dir, strerror(errno));
+	else if (fs.f_flag & ST_RDONLY)
+		set_finding(f, FAIL, "mount it for writing", "%s is read-only: %s", dir, loss);
+	else if ((fs.f_blocks && fs.f_bavail * fs.f_frsize < DISK_LEAST) || (fs.f_files && !fs.f_favail))
+		set_finding(f, FAIL, "make room on that file system", "%s is full%s: %s", dir,
+			    fs.f_files && !fs.f_favail ? " of files" : "", loss);
+	else
+		set_finding(f, OK, "", "%s has room", dir);
+}
+
+static void probe_run_dir(struct node *n, struct finding *f)
+{
+	probe_disk(n->cfg.run_dir, "some settings do not reach the helpers, and a restart may fail", f);
+}
+
+static void probe_state_dir(struct node *n, struct finding *f)
+{
+	probe_disk(n->cfg.state_dir, "history, members and families are not saved", f);
 }
 
 static void probe_clock(struct node *n, struct finding *f)
@@ -572,6 +600,8 @@ static const struct probe {
     {"launcher", probe_launcher},
     {"keys", probe_keys},
     {"configuration", probe_configuration},
+    {"disk.run", probe_run_dir},
+    {"disk.state", probe_state_dir},
     {"clock", probe_clock},
     {"limits", probe_limits},
     {"cpu", probe_cpu},

@@ -12,7 +12,7 @@
 #define METRICS_BUCKETS 9
 
 struct helper;
-struct metrics_server;
+struct loop_watch;
 struct move_result;
 struct node;
 
@@ -20,14 +20,16 @@ struct metrics { /* since the daemon's start */
 	uint64_t freezes[METRICS_BUCKETS]; /* moves that stood still for at most so long, each counted once */
 	uint64_t freeze_us, bytes;
 	uint64_t data_calls, other_calls, brought_home;
-	struct metrics_server *server; /* NULL: nothing is served */
+	struct loop_watch *watch; /* NULL: nothing is served */
+	int fd; /* of godwit-metrics */
 };
 
 void metrics_moved(struct node *n, const struct move_result *r); /* a move that was made */
 void metrics_calls(struct helper *h); /* a shepherd has told new counts */
 char *metrics_text(const struct node *n); /* the caller's; NULL: out of memory */
 
-/* metrics_http.c: serves them where the configuration says. A failure is logged. */
+/* metrics_server.c: has them served where the configuration says, before the daemon enters its filter. A failure is
+ * logged. */
 void metrics_open(struct node *n);
 void metrics_close(struct node *n);
 

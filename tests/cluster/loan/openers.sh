@@ -32,6 +32,7 @@ let_end refused
 configure n2 yes
 away direct games
 is "the opener is the user" games "$(openers)"
+is "without capabilities, under a filter" "0000000000000000 1 2" "$(on n2 sh -c 'grep -E "^(CapPrm|NoNewPrivs|Seccomp):" /proc/$(pgrep -x godwit-opener)/status | cut -f 2 | xargs')"
 has "the guest has the file" "$work/direct/beat" "$(on n2 sh -c 'readlink /proc/[0-9]*/fd/4')"
 let_end direct
 wait_for "the opener ends with its agent" 10 on n2 sh -c '! ps -C godwit-opener'

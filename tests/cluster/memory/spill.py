@@ -70,9 +70,9 @@ with open('copy', 'w+b', 0) as f:
     for at in range(0, 95 << 20, 1 << 20): f.readinto(view[at:at + (1 << 20)])
 show(m)""",
     'signals': """
-m = filled(96); signal.signal(signal.SIGALRM, lambda *_: 0); stage(); signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
+m = filled(96); signal.signal(signal.SIGALRM, lambda *_: signal.setitimer(signal.ITIMER_REAL, 0.002)); stage(); signal.setitimer(signal.ITIMER_REAL, 0.002)
 for _ in range(4): show(m)
-signal.setitimer(signal.ITIMER_REAL, 0)""",
+signal.signal(signal.SIGALRM, signal.SIG_IGN)""",
     'system': """
 m = filled(96); stage(); print(os.system('exit 3'), subprocess.run(['echo', 'child']).returncode); show(m)""",
     'robust': """

@@ -13,6 +13,7 @@ next=$bin/../tests/lib/godwitd-next
 # While the file "next" is there, n3 starts the daemon of the next version. That of n2 takes its kernel for an old one.
 mkdir "$work/programs" "$work/v2"
 cp "$next" "$work/v2/godwitd"
+ln -s "$bin/godwit-keys" "$bin/godwit-courier" "$work/v2/"
 ln -s "$bin/godwit-launcher" "$work/programs/"
 cat >"$work/programs/godwitd" <<END
 #!/bin/sh

@@ -24,7 +24,7 @@
 #include "launch/check.h"
 #include "launch/group.h"
 #include "launch/io.h"
-#include "launch/jobs.h"
+#include "launch/quotas.h"
 #include "launch/memory.h"
 #include "launch/spawn.h"
 #include "wire/reasons.h"
@@ -447,7 +447,8 @@ static void a_job_has_a_threaded_group_with_its_limit(void **state)
 		(void)snprintf(path, sizeof(path), "%s/%s", g.dir, files[i][0]);
 		assert_int_equal(file_write_atomic(path, "", 0, 0600), 0);
 	}
-	assert_int_equal(jobs_limit(&g, "1f", 200, getpid(), &e), 0); /* we have made nobody */
+	assert_int_equal(quotas_hold(&g, &(struct quotas){.job = "1f", .job_milli = 200}, getpid(), &e),
+			 0); /* we have made nobody */
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		(void)snprintf(path, sizeof(path), "%s/%s", g.dir, files[i][0]);
 		assert_true(file_read_small(path, text, sizeof(text)) >= 0);

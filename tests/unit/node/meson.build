@@ -3,5 +3,5 @@ foreach t : ['answers', 'sample', 'fault', 'control', 'token', 'speed', 'usage',
 endforeach
 test('node-page', python, suite : 'unit', args : [files('test_page.py'), meson.project_build_root() / 'src/godwitd', meson.project_source_root()])
 foreach t : ['daemon', 'lives', 'start'] # with a whole daemon
-  test('node-' + t, executable('test_node_' + t, 'test_' + t + '.c', dependencies : [node_dep, cmocka_dep], include_directories : '../..'), suite : 'unit')
+  test('node-' + t, executable('test_node_' + t, 'test_' + t + '.c', dependencies : [node_dep, keys_dep, cmocka_dep], include_directories : '../..'), suite : 'unit')
 endforeach

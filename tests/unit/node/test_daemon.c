@@ -200,7 +200,7 @@ static void a_damaged_file_changes_no_name(void **state)
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		struct err e = {0};
 
-		other = (struct node){.cfg = {.run_dir = ""}};
+		other = (struct node){.cfg = {.run_dir = ""}, .keys_fd = -1};
 		(void)snprintf(other.cfg.state_dir, sizeof(other.cfg.state_dir), "%s", daemon_dir);
 		assert_int_equal(file_write_atomic(path, files[i], strlen(files[i]), 0600), 0);
 		assert_int_equal(state_load(&other, &e), 0);

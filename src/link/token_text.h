@@ -4,13 +4,13 @@
  * Promise: whatever text is decoded, the result is complete and bounded, or an error with a sentence. Must not: decide
  * whether it is still good.
  */
-#ifndef GODWIT_NODE_TOKEN_TEXT_H
-#define GODWIT_NODE_TOKEN_TEXT_H
+#ifndef GODWIT_LINK_TOKEN_TEXT_H
+#define GODWIT_LINK_TOKEN_TEXT_H
 
 #include <stdint.h>
-#include "base/err.h"
-#include "link/keys.h"
-#include "link/link.h"
+#include "../base/err.h"
+#include "keys.h"
+#include "link.h"
 
 #define TOKEN_ADDRESSES 4
 #define TOKEN_TEXT_MAX 1024
@@ -25,6 +25,7 @@ struct token_text {
 	int64_t expires; /* seconds since 1970 */
 };
 
+int64_t token_now(void); /* seconds since 1970, as tokens expire */
 int token_encode(const struct token_text *t, char *buf, size_t cap) _must_check_; /* 0 or -ENOBUFS */
 int token_decode(const char *text, struct token_text *ret, struct err *e) _must_check_; /* 0 or -EINVAL */
 

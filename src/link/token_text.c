@@ -12,10 +12,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "../base/clock.h"
+
 #define PREFIX "gw1."
 #define BYTES_MAX 512
 
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
+int64_t token_now(void)
+{
+	return (int64_t)(clock_real_ns() / NSEC_PER_SEC);
+}
 
 static uint32_t fnv_hash(const uint8_t *p, size_t n)
 {

@@ -4,8 +4,23 @@
 
 #include <cap-ng.h>
 #include <errno.h>
+#include <stdint.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#define RIGHT(capability) (1ULL << (capability))
+#define TRACER (RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL) | RIGHT(CAP_SYS_NICE))
+
+static const uint64_t needed[OWN__MAX] = {
+    /* The state directory belongs to the daemon's user. */
+    [OWN_KEYS] = RIGHT(CAP_DAC_OVERRIDE),
+    /* To unmount, to call the daemon as a user, to see why a caller ends, and to leave it a note of lost writes. */
+    [OWN_FILES] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_SETUID) | RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_CHOWN),
+    /* Without the last two, fewer files are known not to be written. */
+    [OWN_SHEPHERD] = TRACER | RIGHT(CAP_LEASE) | RIGHT(CAP_CHECKPOINT_RESTORE),
+    [OWN_AGENT] = TRACER,
+    [OWN_INIT] = RIGHT(CAP_CHECKPOINT_RESTORE),
+};
 
 /* libcap-ng would also read /proc/self/status twice, for sets that do not matter here. */
 static uint64_t permitted(void)
@@ -21,9 +36,9 @@ bool rights_have(unsigned capability)
 	return permitted() & RIGHT(capability);
 }
 
-int rights_keep(uint64_t rights)
+int rights_keep(enum own_program program)
 {
-	uint64_t kept = rights & permitted();
+	uint64_t kept = needed[program] & permitted();
 
 	capng_clear(CAPNG_SELECT_BOTH);
 	for (unsigned c = 0; c <= CAP_LAST_CAP; c++) {
