@@ -2,9 +2,15 @@ project('godwit', 'c',
   version : '0.1.1',
   license : 'GPL-2.0-or-later',
   meson_version : '>=1.0',
-  default_options : ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true'])
+  default_options : ['c_std=gnu2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true'])
 
 cc = meson.get_compiler('c')
+# The sources are C23. Meson 1.0 knows that standard only by its working name, gnu2x.
+oldest_compilers = {'gcc' : '16', 'clang' : '22'}
+if cc.get_id() not in oldest_compilers or cc.version().version_compare('<' + oldest_compilers[cc.get_id()])
+  error('Godwit needs GCC 16 or clang 22, and this is @0@ @1@. Name a newer compiler in CC; Debian 12 and 13 have the package clang-22.'.format(
+    cc.get_id(), cc.version()))
+endif
 fs = import('fs')
 python = find_program('python3')
 

@@ -14,7 +14,7 @@ Release: 1%{?dist}
 Summary: Running programs move between the machines of a cluster
 License: GPL-2.0-or-later
 ExclusiveArch: x86_64
-BuildRequires: gcc, meson >= 1.0, python3, scdoc, systemd-rpm-macros
+BuildRequires: gcc >= 16, meson >= 1.0, python3, scdoc, systemd-rpm-macros
 BuildRequires: pkgconfig(openssl) >= 3.0, pkgconfig(libzstd), pkgconfig(jansson), pkgconfig(libcap-ng), pkgconfig(libseccomp), pkgconfig(inih), pkgconfig(ncursesw), pkgconfig(fuse3)
 Requires: systemd
 Requires(post): systemd

@@ -337,7 +337,7 @@ def tidy_tests(build):
     for folder in sorted(listing(os.path.join(TOP, 'src'))):
         files = [f for f in built if f.startswith(os.path.join(os.path.realpath(TOP), 'src', folder, '')) and f.endswith('.c')]
         if files:
-            yield Test(f'tidy/{folder}', ['clang-tidy-14', '--quiet', '-p', build] + sorted(files), 1800, stage='last')
+            yield Test(f'tidy/{folder}', ['clang-tidy-22', '--quiet', '-p', build] + sorted(files), 1800, stage='last')
 
 
 NOT_UNDER_VALGRIND = {
@@ -495,6 +495,7 @@ class Run:
         setup = ['meson', 'setup', '--reconfigure'] if known else ['meson', 'setup']
         script = '"$@" > "$GODWIT_BUILD.log" 2>&1 || { cat "$GODWIT_BUILD.log"; exit 1; }; rm -f "$GODWIT_BUILD.log"; exec ninja -C "$GODWIT_BUILD"'
         command = ['sh', '-c', script, 'sh'] + setup + [build, TOP, '-Ddeveloper=true', '-Dtests=true', *options]
+        compiler = shutil.which(compiler) or compiler  # the user's, and not an older one that comes first in the tests' PATH
         if shutil.which('ccache'):  # meson uses it by itself only where no compiler is named
             compiler = f'ccache {compiler}'
         self.built.append(f'build/{os.path.basename(build)}')
@@ -642,7 +643,7 @@ def gather(run, kind):
     if kind == 'full':
         tests += apps_tests(run.build)
         clang, asan = run.build + '-clang', run.build + '-asan'
-        if run.compile(clang, 'clang-14'):
+        if run.compile(clang, 'clang-22'):
             tests += tidy_tests(clang)
         if run.compile(asan, 'gcc', '-Db_sanitize=address,undefined'):
             tests += list(meson_tests(asan, 'asan')) + list(cluster_tests(asan, 'asan-cluster', slow=10))

@@ -22,7 +22,7 @@ tar -xf "$3" -C "$2/root/source"
 mount --bind "$4" "$2/root/ccache"
 mount --bind "$5" "$2/root/made"
 mount -t proc proc "$2/root/proc"
-exec chroot "$2/root" env -i PATH=/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 CCACHE_DIR=/ccache \
+exec chroot "$2/root" env -i PATH=/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 CCACHE_DIR=/ccache CC="ccache clang-22" \
     DEBFULLNAME="$6" DEBEMAIL="$7" SOURCE_DATE_EPOCH="$8" /source/tools/package deb /made
 '''
 

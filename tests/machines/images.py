@@ -22,7 +22,7 @@ DISK = '4G'
 IMAGE_S, PACKAGE_S = 1800, 1800
 # A server with login sessions, Godwit's build and what the cases call. The rest of the list is tools/install-dependencies.
 PACKAGES = ['systemd-sysv', 'dbus', 'libpam-systemd', 'udev', 'procps', 'openssh-server', 'sudo', 'iputils-ping', 'nfs-kernel-server',
-            'nfs-common', 'samba', 'cifs-utils', 'e2fsprogs', 'make', 'ccache', 'linux-image-cloud-amd64']
+            'nfs-common', 'samba', 'cifs-utils', 'e2fsprogs', 'make', 'ccache', 'clang-22', 'linux-image-cloud-amd64']
 QUIET = ['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer', 'e2scrub_reap.service', 'fstrim.timer',
          'getty@tty1.service', 'man-db.timer', 'systemd-timesyncd.service']
 # The initrd finds the disk and nothing else: under emulation each of its files costs time.
@@ -86,13 +86,13 @@ def run(command: list[str], log: pathlib.Path, seconds: float) -> None:
         raise Missing(f'{command[0]} failed:\n{"".join(open(log, errors="replace").readlines()[-20:])}')
 
 
-def mirror() -> str:
-    listed = subprocess.run(['apt-get', 'indextargets', '--format', '$(ORIGIN) $(COMPONENT) $(REPO_URI)', 'Created-By: Packages'],
+def mirror(label: str = 'Debian') -> str:
+    listed = subprocess.run(['apt-get', 'indextargets', '--format', '$(LABEL) $(COMPONENT) $(REPO_URI)', 'Created-By: Packages'],
                             stdout=subprocess.PIPE, text=True, check=True).stdout
     for line in listed.splitlines():
-        if line.startswith('Debian main '):
+        if line.startswith(f'{label} main '):
             return line.split()[2]
-    raise Missing('apt has no packages of Debian on this machine')
+    raise Missing(f'apt has no packages of {label} on this machine')
 
 
 def key() -> pathlib.Path:
@@ -117,7 +117,8 @@ def make(release: str, new: pathlib.Path, packages: list[str], late: str) -> Non
     options = ['--variant=minbase', f'--include={",".join(packages)}', f'--essential-hook={EARLY}', f'--customize-hook={late}',
                '--aptopt=Acquire::Check-Valid-Until "false"', '--aptopt=Acquire::Check-Date "false"', '--dpkgopt=force-unsafe-io']
     options += [f'--dpkgopt=path-exclude=/usr/share/{part}/*' for part in ('man', 'doc', 'locale', 'info')]
-    run(['mmdebstrap', '--mode=root', '--format=directory', *options, release, str(new / 'root'), f'deb {mirror()} {release} main'], log, IMAGE_S)
+    sources = [f'deb {mirror()} {release} main', f'deb {mirror("Debian-Security")} {release}-security main']  # Debian 12 has clang 22 in the second
+    run(['mmdebstrap', '--mode=root', '--format=directory', *options, release, str(new / 'root'), *sources], log, IMAGE_S)
     for name in 'vmlinuz', 'initrd.img':
         shutil.copy(next((new / 'root/boot').glob(f'{name}-*')), new / name)
     run(['/sbin/mke2fs', '-q', '-t', 'ext4', '-d', str(new / 'root'), str(new / 'disk'), DISK], log, IMAGE_S)

@@ -60,7 +60,7 @@ static int our_offset(int64_t *ret_ns)
 /* Of the namespace that our children will be in. */
 static int set_offset(int64_t ahead_ns)
 {
-	int64_t offset, s;
+	int64_t offset = 0, s;
 	char text[80];
 	int r = our_offset(&offset);
 
