@@ -21,6 +21,15 @@ add_project_arguments(cc.get_supported_arguments([
   '-Wno-missing-field-initializers', '-Wno-sign-compare', '-ftrivial-auto-var-init=zero',
 ]), language : 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DGODWIT_VERSION="' + meson.project_version() + '"', language : 'c')
+# All that depends on the processor lies in folders with its name. `portable` stands in for the shortcuts that need machine code.
+arch = host_machine.cpu_family()
+assert(arch in ['x86_64', 'aarch64'], 'Godwit runs on x86-64 and arm64')
+machine_code = arch == 'x86_64' and get_option('machine_code')
+code_folder = machine_code ? arch : 'portable'
+add_project_arguments('-fsigned-char', '-DMACHINE_CODE=' + machine_code.to_int().to_string(), language : 'c')
+foreach d : ['base', 'image']
+  add_project_arguments('-I' + meson.current_source_dir() / 'src' / d / arch, language : 'c')
+endforeach
 add_project_link_arguments('-Wl,-z,relro,-z,now', language : 'c') # helpers are forked: what they call is to be found before
 if get_option('developer')
   add_project_arguments('-Werror', language : 'c')
@@ -43,7 +52,7 @@ cmocka_dep = dependency('cmocka', required : get_option('tests') == 'true')
 subdir('src')
 subdir('packaging')
 if cmocka_dep.found() and get_option('tests') != 'false'
-  foreach d : ['tests', 'bench']
+  foreach d : machine_code ? ['tests', 'bench'] : ['tests']
     if fs.is_file(d / 'meson.build')
       subdir(d)
     endif

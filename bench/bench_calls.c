@@ -14,7 +14,6 @@
 #include <sched.h>
 #include <signal.h>
 #include <spawn.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -185,7 +184,7 @@ static bool do_brief_wait(struct calls *c, uint64_t n)
 
 static bool do_mprotect(struct calls *c, uint64_t n)
 {
-	static _Alignas(4096) char own[4096];
+	static alignas(4096) char own[4096];
 	bool ok = true;
 
 	while (n--)
@@ -291,7 +290,7 @@ static int reset_and_execute(void *limit)
 
 static bool do_reset(struct calls *c, uint64_t n)
 {
-	static _Alignas(16) char stack[1 << 16];
+	static alignas(16) char stack[1 << 16];
 	struct rlimit limit;
 	bool ok = getrlimit(RLIMIT_NOFILE, &limit) == 0;
 

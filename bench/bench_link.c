@@ -26,7 +26,7 @@
 
 static const uint8_t psk[LINK_PSK_SIZE] = {1};
 
-__attribute__((noreturn)) static void die(const char *what, const struct err *e)
+[[noreturn]] static void die(const char *what, const struct err *e)
 {
 	(void)fprintf(stderr, "bench-link: %s: %s\n", what, e ? e->text : strerror(errno));
 	exit(1);

@@ -633,16 +633,27 @@ def repeated(tests: list[Test], times: int) -> list[Test]:
             for i in range(times) for t in tests]
 
 
-def gather(run, kind):
+def compile_for_arm64(run: Run) -> None:
+    """So that the port cannot rot. The libraries are fetched once."""
+    cross, build = run.build + '-cross', run.build + '-arm64'
+    if run.run(Test('build/arm64-libraries', [os.path.join(TOP, 'tools/arm64-cross'), cross], BUILD_TIMEOUT, stage='build')):
+        run.compile(build, 'gcc', '--cross-file', os.path.join(cross, 'cross.ini'), '-Dbuildtype=plain', '-Doptimization=1')
+
+
+def gather(run, kind, words):
     if kind == 'apps':
         return apps_tests(run.build)
     # What takes longest first, so that no processor has nothing to do at the end.
     tests = sorted([*lint_tests(), *meson_tests(run.build, 'unit', kind == 'full')], key=lambda t: t.name not in LONG)
     if kind != 'quick':
         tests += cluster_tests(run.build, full=kind == 'full', slow=10 if kind == 'full' else 1)
+        if not words or any(w in 'build/build-arm64' for w in words):
+            compile_for_arm64(run)
     if kind == 'full':
         tests += apps_tests(run.build)
-        clang, asan = run.build + '-clang', run.build + '-asan'
+        clang, asan, portable = run.build + '-clang', run.build + '-asan', run.build + '-portable'
+        if run.compile(portable, 'gcc', '-Dmachine_code=false'):
+            tests += [t for t in cluster_tests(portable, 'portable') if t.name in ('portable/move/programs', 'portable/move/boundaries')]
         if run.compile(clang, 'clang-22'):
             tests += tidy_tests(clang)
         if run.compile(asan, 'gcc', '-Db_sanitize=address,undefined'):
@@ -670,7 +681,7 @@ def main():
     run.deadline += (times - 1) * TOTAL[kind]
     try:
         if run.compile(build, 'gcc'):
-            tests = gather(run, kind)
+            tests = gather(run, kind, words)
             wanted = chosen(tests, words)
             unknown = [w for w in words if not chosen(tests, [w]) and not any(w in b for b in run.built)]
             if only_list:

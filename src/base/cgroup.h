@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_CGROUP_H
 #define GODWIT_BASE_CGROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

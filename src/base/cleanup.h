@@ -55,12 +55,12 @@ static inline int take_fd(int *fd)
 }
 
 /* Hands the pointer to the caller and leaves NULL behind; keeps the type. */
-#define take_ptr(p)                               \
-	({                                        \
-		__typeof__(p) *take_p_ = &(p);    \
-		__typeof__(p) take_v_ = *take_p_; \
-		*take_p_ = NULL;                  \
-		take_v_;                          \
+#define take_ptr(p)                           \
+	({                                    \
+		typeof(p) *take_p_ = &(p);    \
+		typeof(p) take_v_ = *take_p_; \
+		*take_p_ = NULL;              \
+		take_v_;                      \
 	})
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))

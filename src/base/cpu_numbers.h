@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_CPU_NUMBERS_H
 #define GODWIT_BASE_CPU_NUMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 uint16_t cpu_numbers_possible(void); /* the end of those that the machine can ever have */

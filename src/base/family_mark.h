@@ -10,7 +10,6 @@
 #ifndef GODWIT_BASE_FAMILY_MARK_H
 #define GODWIT_BASE_FAMILY_MARK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #ifndef GODWIT_BASE_FILE_H
 #define GODWIT_BASE_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 #include <stdio.h>

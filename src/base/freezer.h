@@ -4,7 +4,6 @@
 #ifndef GODWIT_BASE_FREEZER_H
 #define GODWIT_BASE_FREEZER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define FREEZER_WORDS "its control group is frozen; thaw it first, as by `systemctl thaw`"

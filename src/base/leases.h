@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_LEASES_H
 #define GODWIT_BASE_LEASES_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include "file.h"
 

@@ -8,7 +8,6 @@
 #ifndef GODWIT_BASE_LOG_H
 #define GODWIT_BASE_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "cleanup.h"
 

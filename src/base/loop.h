@@ -8,7 +8,6 @@
 #ifndef GODWIT_BASE_LOOP_H
 #define GODWIT_BASE_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <signal.h>
 #include "cleanup.h"

@@ -3,8 +3,6 @@
 #ifndef GODWIT_BASE_OVERCOMMIT_H
 #define GODWIT_BASE_OVERCOMMIT_H
 
-#include <stdbool.h>
-
 #include "file.h"
 
 /* False for vm.overcommit_memory=2. */

@@ -10,7 +10,6 @@
 #ifndef GODWIT_BASE_PROMPT_H
 #define GODWIT_BASE_PROMPT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* In a daemon's run directory: by how much the threads of guests are to be nicer than their homes say. */

@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_QUOTA_H
 #define GODWIT_BASE_QUOTA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define QUOTA_NONE UINT64_MAX

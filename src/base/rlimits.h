@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_RLIMITS_H
 #define GODWIT_BASE_RLIMITS_H
 
-#include <stdbool.h>
 #include <sys/resource.h>
 #include <sys/types.h>
 

@@ -7,7 +7,6 @@
 #ifndef GODWIT_BASE_SETTLE_H
 #define GODWIT_BASE_SETTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "clock.h"

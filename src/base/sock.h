@@ -6,7 +6,6 @@
 #ifndef GODWIT_BASE_SOCK_H
 #define GODWIT_BASE_SOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 #include <sys/types.h>

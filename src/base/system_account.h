@@ -3,7 +3,6 @@
 #ifndef GODWIT_BASE_SYSTEM_ACCOUNT_H
 #define GODWIT_BASE_SYSTEM_ACCOUNT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 bool is_system_account(uid_t uid);

@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLIENT_SESSION_H
 #define GODWIT_CLIENT_SESSION_H
 
-#include <stdbool.h>
 #include "../base/buf.h"
 #include "../base/err.h"
 #include "key.h"

@@ -6,7 +6,6 @@
 #ifndef GODWIT_CLIENT_SYS_H
 #define GODWIT_CLIENT_SYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

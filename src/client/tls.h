@@ -8,7 +8,6 @@
 #define GODWIT_CLIENT_TLS_H
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/buf.h"
 #include "../base/err.h"

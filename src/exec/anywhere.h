@@ -7,8 +7,6 @@
 #ifndef GODWIT_EXEC_ANYWHERE_H
 #define GODWIT_EXEC_ANYWHERE_H
 
-#include <stdbool.h>
-
 /* Is it one of them, and does none of its options name a file? Or is a program only asked for its --version? */
 bool anywhere_fits(char *const argv[]);
 /* Makes a directory without a name the working directory: nothing is in it, and nothing can be. 0, -errno. */

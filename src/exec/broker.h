@@ -3,7 +3,6 @@
 #ifndef GODWIT_EXEC_BROKER_H
 #define GODWIT_EXEC_BROKER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* The broker of a godwit exec in a command serves others, too, and ends by itself when nobody needs it. */

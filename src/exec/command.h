@@ -6,7 +6,6 @@
 #ifndef GODWIT_EXEC_COMMAND_H
 #define GODWIT_EXEC_COMMAND_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/buf.h"
 #include "executor.h"

@@ -12,7 +12,6 @@
 #define GODWIT_EXEC_DESCRIPTORS_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include "../base/err.h"

@@ -7,7 +7,6 @@
 #ifndef GODWIT_EXEC_EXEC_H
 #define GODWIT_EXEC_EXEC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/clock.h"
 

@@ -5,7 +5,6 @@
 #ifndef GODWIT_EXEC_EXECUTOR_H
 #define GODWIT_EXEC_EXECUTOR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <sys/types.h>

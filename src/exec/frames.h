@@ -7,7 +7,6 @@
 #ifndef GODWIT_EXEC_FRAMES_H
 #define GODWIT_EXEC_FRAMES_H
 
-#include <stdbool.h>
 #include "../base/buf.h"
 #include "../base/err.h"
 #include "../wire/wire.h"

@@ -12,7 +12,6 @@
 #define GODWIT_EXEC_FRESH_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 /* The words of a command that may be paths: also those within a shell's script, or behind an option (-Idir, --x=dir).
  * Begin with .argv alone. */

@@ -7,7 +7,6 @@
 #ifndef GODWIT_EXEC_GIVEN_H
 #define GODWIT_EXEC_GIVEN_H
 
-#include <stdbool.h>
 #include "../base/err.h"
 
 struct given {

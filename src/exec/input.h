@@ -8,7 +8,6 @@
 #ifndef GODWIT_EXEC_INPUT_H
 #define GODWIT_EXEC_INPUT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../base/buf.h"

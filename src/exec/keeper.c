@@ -130,7 +130,7 @@ static bool note(const struct life *k, enum keeper_note_kind kind, int value, co
 	return send(k->orders, &n, sizeof(n), MSG_NOSIGNAL) == sizeof(n);
 }
 
-_Noreturn static void fail(const struct life *k, enum exec_error kind, const struct err *e)
+[[noreturn]] static void fail(const struct life *k, enum exec_error kind, const struct err *e)
 {
 	note(k, NOTE_ERROR, (int)kind, e);
 	end_all(k);

@@ -13,7 +13,6 @@
 #ifndef GODWIT_EXEC_KEEPER_H
 #define GODWIT_EXEC_KEEPER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <sys/types.h>
@@ -72,7 +71,7 @@ struct keeper_order {
 };
 
 /* The keeper's life: it waits for a message, and one with each descriptor of a command, and begins it. */
-_Noreturn void keeper_live(struct keeper_start *s, int orders);
+[[noreturn]] void keeper_live(struct keeper_start *s, int orders);
 
 /* ---- keepers.c: the executor's side ---- */
 

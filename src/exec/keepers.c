@@ -33,7 +33,7 @@ struct keeper_room {
 /* ---- forking ----------------------------------------------------------------------------------------------------- */
 
 /* For each pair of descriptors, the memory of a room and a keeper's socket, a keeper; ends with the executor. */
-_Noreturn static void make_keepers(struct keeper_room *room, int fd)
+[[noreturn]] static void make_keepers(struct keeper_room *room, int fd)
 {
 	int memory, orders;
 	sigset_t all;

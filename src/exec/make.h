@@ -12,7 +12,6 @@
 #ifndef GODWIT_EXEC_MAKE_H
 #define GODWIT_EXEC_MAKE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

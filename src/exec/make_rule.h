@@ -9,7 +9,6 @@
 #define GODWIT_EXEC_MAKE_RULE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 #include "make.h"
 

@@ -6,6 +6,8 @@
 #ifndef GODWIT_EXEC_MAKE_SYSTEM_H
 #define GODWIT_EXEC_MAKE_SYSTEM_H
 
+#include "machine.h"
+
 #define SYSTEM_TREE "T" /* the file, or all files below the directory */
 #define SYSTEM_LIBRARIES "L" /* the libraries and objects in the directory */
 #define SYSTEM_LINK "K" /* the target of the symbolic link, wherever that lies */
@@ -14,6 +16,6 @@
  * stands for all of binutils. */
 #define SYSTEM_TREES \
 	"/usr/local/include", "/usr/include", "/usr/lib/gcc", "/usr/libexec/gcc", "/usr/lib/clang", "/usr/bin/as"
-#define SYSTEM_LIBRARY_DIRS "/usr/local/lib64", "/usr/local/lib", "/usr/lib/x86_64-linux-gnu", "/usr/lib64", "/usr/lib"
+#define SYSTEM_LIBRARY_DIRS "/usr/local/lib64", "/usr/local/lib", "/usr/lib/" MACHINE_TRIPLET, "/usr/lib64", "/usr/lib"
 
 #endif

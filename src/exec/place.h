@@ -12,7 +12,6 @@
 #define GODWIT_EXEC_PLACE_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "../base/err.h"
 #include "../wire/wire.h"

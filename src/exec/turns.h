@@ -6,8 +6,6 @@
 #ifndef GODWIT_EXEC_TURNS_H
 #define GODWIT_EXEC_TURNS_H
 
-#include <stdbool.h>
-
 /* Besides this process, only its parent and further ancestors have it, and these do nothing until it has ended. */
 bool turns_others_wait(int fd);
 

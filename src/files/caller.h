@@ -3,7 +3,6 @@
 #ifndef GODWIT_FILES_CALLER_H
 #define GODWIT_FILES_CALLER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Is a signal to end it? Not so one that has a handler, and not an exit of its own: that waits for its last writes. */

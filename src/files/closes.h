@@ -8,7 +8,6 @@
 #ifndef GODWIT_FILES_CLOSES_H
 #define GODWIT_FILES_CLOSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../base/loop.h"

@@ -8,7 +8,6 @@
 #define GODWIT_FILES_INODES_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -24,7 +24,7 @@ static struct {
 	uint64_t term; /* counts how often it has passed on */
 } all = {.lock = PTHREAD_MUTEX_INITIALIZER, .called = PTHREAD_COND_INITIALIZER, .vacant = PTHREAD_COND_INITIALIZER};
 
-static _Thread_local bool leads;
+static thread_local bool leads;
 
 static void wait_until(uint64_t ns)
 {
@@ -64,7 +64,7 @@ static void follow(void)
 	(void)pthread_mutex_unlock(&all.lock);
 }
 
-static _Noreturn void take_turns(void)
+[[noreturn]] static void take_turns(void)
 {
 	for (;;) {
 		if (!leads)

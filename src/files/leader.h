@@ -8,7 +8,6 @@
 #ifndef GODWIT_FILES_LEADER_H
 #define GODWIT_FILES_LEADER_H
 
-#include <stdbool.h>
 #include "../base/cleanup.h"
 #include "../base/clock.h"
 
@@ -16,7 +15,7 @@
 #define LEADER_THREADS_MAX 256
 
 /* Calls round() for ever, in the thread that leads. Each thread has a umask of its own. */
-_Noreturn void leader_run(void (*round)(void *arg), void *arg);
+[[noreturn]] void leader_run(void (*round)(void *arg), void *arg);
 /* Is a thread ready to take the lead? No: LEADER_THREADS_MAX are held up, or the system grants no more. */
 bool leader_has_follower(void);
 /* Calls fn, which must touch nothing of the loop's. slow: the lead is passed on at once. False: another thread leads by

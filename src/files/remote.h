@@ -9,7 +9,6 @@
 #ifndef GODWIT_FILES_REMOTE_H
 #define GODWIT_FILES_REMOTE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include "../base/buf.h"
 #include "../base/loop.h"

@@ -8,7 +8,6 @@
 #ifndef GODWIT_FILES_REOPEN_H
 #define GODWIT_FILES_REOPEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "../wire/wire.h"
 #include "mount.h"

@@ -321,7 +321,7 @@ static bool begin(struct serve *s, struct job *j, struct scratch *scratch)
 
 static void round_(void *arg)
 {
-	static _Thread_local struct scratch *scratch;
+	static thread_local struct scratch *scratch;
 	struct serve *s = arg;
 	bool may;
 	int r;

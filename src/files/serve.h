@@ -8,7 +8,6 @@
 #ifndef GODWIT_FILES_SERVE_H
 #define GODWIT_FILES_SERVE_H
 
-#include <stdbool.h>
 #include "../base/buf.h"
 #include "../base/loop.h"
 #include "../wire/wire.h"
@@ -28,7 +27,7 @@ struct serve_link {
 /* It lives as long as the process. */
 int serve_new(struct serve **ret, const struct serve_link *link) _must_check_;
 /* Runs the loop from now on, in one thread at a time. Not to be called from within the loop. */
-_Noreturn void serve_run(struct serve *s);
+[[noreturn]] void serve_run(struct serve *s);
 /* Takes note of a question. -EPROTO, -ENOMEM: the link is to be ended. */
 int serve_ask(struct serve *s, const struct wire_files_ask *m) _must_check_;
 

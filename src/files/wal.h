@@ -8,7 +8,6 @@
 #ifndef GODWIT_FILES_WAL_H
 #define GODWIT_FILES_WAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -10,13 +10,14 @@ guest_sources = files(
     'loan/write.c',
   'memory/absent_pages.c', 'memory/allocations.c', 'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/huge_pages.c',
     'memory/map.c', 'memory/mappings.c', 'memory/shared_objects.c', 'memory/unmapped.c',
-  'move/arrive.c', 'move/binding.c', 'move/fence.c', 'move/leave.c', 'move/look_ahead.c', 'move/postcopy.c', 'move/precopy.c',
+  'move/arrive.c', 'move/fence.c', 'move/leave.c', 'move/look_ahead.c', 'move/postcopy.c', 'move/precopy.c',
     'move/prepare.c', 'move/spill.c', 'move/start.c',
   'signal/actions.c', 'signal/cpu_faults.c', 'signal/jobctl.c', 'signal/mask.c', 'signal/signals.c',
-  'stub/detours.c', 'stub/footprint.c', 'stub/pace.c', 'stub/windows.c',
-  'task/abilities.c', 'task/barriers.c', 'task/cpu_hiding.c', 'task/family.c', 'task/fork.c', 'task/fork_lock.c', 'task/nice.c',
+  'stub/footprint.c', 'stub/pace.c', 'stub/windows.c',
+  'task/abilities.c', 'task/barriers.c', 'task/family.c', 'task/fork.c', 'task/fork_lock.c', 'task/nice.c',
     'task/preexec.c', 'task/preexec_calls.c', 'task/procfs.c', 'task/stops.c', 'task/suspend.c',
   'time/clock.c', 'time/cputime.c', 'time/futex_realtime.c', 'time/futex_restart.c', 'time/futex_timeout.c', 'time/sleeps.c',
+  'memory' / code_folder / 'instruction.c', 'stub' / code_folder / 'detours.c', 'move' / arch / 'binding.c', 'task' / arch / 'cpu_hiding.c',
 )
 programs += {'godwit-agent' : {
   'sources' : guest_sources,

@@ -194,7 +194,7 @@ static const struct message ordinary[] = {
     {WIRE_RESUME, AGENT_RUNNING, AGENT_FROZEN, .body = resume_guest},
 };
 
-static void refuse_message(struct agent *a, const struct wire_header *h) __attribute__((noreturn));
+[[noreturn]] static void refuse_message(struct agent *a, const struct wire_header *h);
 static void refuse_message(struct agent *a, const struct wire_header *h)
 {
 	static const char *const process[AGENT_STATE__MAX] = {

@@ -20,7 +20,7 @@ home_sources = files(
   'task/exec.c', 'task/follow.c', 'task/fork.c', 'task/limit.c', 'task/maxrss.c', 'task/preexec.c', 'task/procfs.c', 'task/remote_memory.c',
     'task/task_state.c', 'task/threads.c',
   'time/coarse_clock.c',
-  'x86_64/mailbox_code.S',
+  'core' / code_folder / 'mailbox_regs.c', machine_code ? 'core' / arch / 'mailbox_code.S' : [],
 )
 programs += {'godwit-shepherd' : {
   'sources' : home_sources,

@@ -35,7 +35,7 @@ bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence); /* fals
 int shepherd_say_silence(struct shepherd *s, uint64_t ns) _must_check_; /* of the link; 0: it is over */
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
 		       struct wire_bytes answer); /* to the trace */
-void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...) _printf_(4, 5)
-    __attribute__((noreturn));
+[[noreturn]] void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...)
+    _printf_(4, 5);
 
 #endif

@@ -107,7 +107,7 @@ static void finish(int fd)
 	       (n < 0 && errno == EAGAIN && sock_wait(fd, POLLIN, deadline) > 0));
 }
 
-static _Noreturn void be_child(const struct server *s, int place, int fd, pid_t parent)
+[[noreturn]] static void be_child(const struct server *s, int place, int fd, pid_t parent)
 {
 	struct http_client c = {.fd = fd, .deadline_ns = clock_mono_ns() + READ_NS, .is_welcome = &s->welcome[place]};
 

@@ -8,7 +8,6 @@
 #define GODWIT_HTTP_SERVER_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "request.h"
 

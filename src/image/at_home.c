@@ -25,10 +25,11 @@ static bool is_ordinary(pid_t pid, const struct image_vma *v)
 	       statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_TYPE, &st) == 0 && S_ISREG(st.stx_mode);
 }
 
-/* A private mapping of the same file would have to show what the process writes. */
+/* A private mapping of the same file would have to show what the process writes. A host has to decode each
+ * instruction that touches it. */
 static bool can_stay(pid_t pid, const struct image_vma *v)
 {
-	return (v->flags & VMA_SHARED) && !(v->flags & SPECIAL) && !(v->prot & PROT_EXEC) &&
+	return MACHINE_CODE && (v->flags & VMA_SHARED) && !(v->flags & SPECIAL) && !(v->prot & PROT_EXEC) &&
 	       !((v->offset + (v->end - v->start)) >> BUILD_FILE_SHIFT) && is_ordinary(pid, v);
 }
 

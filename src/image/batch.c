@@ -11,7 +11,7 @@
 
 #include "../base/file.h"
 #include "../base/overcommit.h"
-#include "x86_64/batch_code.h"
+#include "batch_code.h"
 
 #define STUB_BATCH 0x10ULL /* the code that makes a batch of calls */
 #define STUB_TABLE 0x1000ULL /* the batch */
@@ -131,7 +131,7 @@ static int wait_for_end(struct builder *b)
 
 static int run_batch(struct builder *b)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	size_t bytes = b->batch_n * sizeof(*b->batch);
 	int r = tracee_write(b->t, b->stub + STUB_TABLE, b->batch, bytes);
 
@@ -139,7 +139,7 @@ static int run_batch(struct builder *b)
 		r = tracee_get_regs(b->t, &regs);
 	if (r < 0)
 		return r;
-	batch_begin(&regs, b->stub + STUB_BATCH, b->stub + STUB_TABLE, b->batch_n, b->fresh ? 0 : SYS_pause);
+	batch_begin(&regs, b->stub + STUB_BATCH, b->stub + STUB_TABLE, b->batch_n, b->fresh ? 0 : SYS_WAIT_FOR_SIGNAL);
 	r = tracee_set_regs(b->t, &regs);
 	if (r == 0)
 		r = wait_for_end(b);

@@ -22,7 +22,7 @@
 #include "layout.h"
 #include "old_pages.h"
 #include "rejoin.h"
-#include "x86_64/vdso.h"
+#include "vdso.h"
 
 #define MAPPINGS_ALWAYS 65530 /* the kernel's own limit, which many raise */
 

@@ -15,13 +15,13 @@
 #include "maps.h"
 #include "missing.h"
 #include "tracee.h"
-#include "x86_64/cpu.h"
-#include "x86_64/vdso.h"
+#include "cpu.h"
+#include "vdso.h"
 
 /* What each thread has of its own. */
 struct image_thread {
 	pid_t tid; /* as the process sees it */
-	struct user_regs_struct regs;
+	struct regs regs;
 	uint8_t xstate[XSTATE_MAX];
 	size_t xstate_len;
 	struct cpu_rseq rseq;

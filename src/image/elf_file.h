@@ -6,7 +6,6 @@
 #ifndef GODWIT_IMAGE_ELF_FILE_H
 #define GODWIT_IMAGE_ELF_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef GODWIT_IMAGE_ENDING_H
 #define GODWIT_IMAGE_ENDING_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 bool ending_thread(pid_t tid); /* it has been killed, exits, or has ended */

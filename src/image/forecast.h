@@ -8,7 +8,6 @@
 #ifndef GODWIT_IMAGE_FORECAST_H
 #define GODWIT_IMAGE_FORECAST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define FORECAST_BLOCK (16 * 4096ULL) /* bytes, and where they begin: what is got at once for who waits */

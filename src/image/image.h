@@ -9,18 +9,16 @@
 
 #include <assert.h>
 #include <sched.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/types.h>
-#include <sys/user.h>
 #include "../base/err.h"
+#include "machine.h"
 
 #define IMAGE_PAGE 4096ULL
 #define DONTNEED_LOCKED 24 /* MADV_DONTNEED_LOCKED, Linux 5.18: as MADV_DONTNEED, also of locked memory */
 #define IMAGE_THREADS_MAX 1024 /* of a process that moves */
-/* User addresses end here (47 bits); what lies above is the kernel's, also [vsyscall]. */
-#define IMAGE_TASK_END 0x7ffffffff000ULL
+#define IMAGE_TASK_END MACHINE_TASK_END
 
 /* Flags of clone(2) by which a task shares all that threads share. */
 #define IMAGE_THREAD_FLAGS ((uint64_t)(CLONE_VM | CLONE_FS | CLONE_FILES | CLONE_SIGHAND | CLONE_THREAD))
@@ -93,7 +91,6 @@ struct image_mm {
 	uint64_t arg_start, arg_end, env_start, env_end;
 };
 static_assert(sizeof(struct image_mm) == 88, "image_mm travels as it is");
-static_assert(sizeof(struct user_regs_struct) == 216, "user_regs_struct travels as it is");
 
 static inline bool image_page_is_zero(const uint8_t *page)
 {
@@ -108,7 +105,7 @@ struct image_cpu {
 	uint64_t user, sys;
 };
 
-/* A pause in the middle of a system call is told by rax: the kernel's restart codes, linux/errno.h. */
+/* A pause in the middle of a system call is told by its result: the kernel's restart codes, linux/errno.h. */
 enum {
 	ERESTARTSYS_ = 512,
 	ERESTARTNOINTR_ = 513,
@@ -116,10 +113,10 @@ enum {
 	ERESTART_RESTARTBLOCK_ = 516,
 };
 /* Is this raw result one of them? */
-static inline bool image_is_restart(int64_t rax)
+static inline bool image_is_restart(int64_t ret)
 {
-	return rax == -ERESTARTSYS_ || rax == -ERESTARTNOINTR_ || rax == -ERESTARTNOHAND_ ||
-	       rax == -ERESTART_RESTARTBLOCK_;
+	return ret == -ERESTARTSYS_ || ret == -ERESTARTNOINTR_ || ret == -ERESTARTNOHAND_ ||
+	       ret == -ERESTART_RESTARTBLOCK_;
 }
 
 #endif

@@ -372,7 +372,7 @@ static int register_files(struct builder *b, struct err *e)
 static int map_vvar(struct builder *b, uint64_t start, uint64_t end, struct err *e)
 {
 	bool stub = !b->copy.stub && end - start >= VDSO_STUB_SIZE;
-	bool scratch = stub && end - start >= VDSO_STUB_SIZE + VDSO_SCRATCH_SIZE;
+	bool scratch = stub && TRAP_FRAME_ROOM && end - start >= VDSO_STUB_SIZE + TRAP_FRAME_ROOM;
 	int r = builder_call(b, e, "keeping vvar's place", SYS_mmap, start, end - start, PROT_NONE,
 			     MAP_SHARED | MAP_FIXED_NOREPLACE, (uint64_t)b->memfd, stub ? 0 : VDSO_STUB_SIZE);
 
@@ -388,7 +388,7 @@ static int map_vvar(struct builder *b, uint64_t start, uint64_t end, struct err 
 	/* A copy of the stub's own pages, for the file can have no others. */
 	return r < 0 || !scratch
 		   ? r
-		   : builder_call(b, e, "mapping the place of a frame", SYS_mmap, b->copy.scratch, VDSO_SCRATCH_SIZE,
+		   : builder_call(b, e, "mapping the place of a frame", SYS_mmap, b->copy.scratch, TRAP_FRAME_ROOM,
 				  PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED, (uint64_t)b->memfd, 0);
 }
 

@@ -6,7 +6,6 @@
 #ifndef GODWIT_IMAGE_MISSING_H
 #define GODWIT_IMAGE_MISSING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

@@ -32,7 +32,7 @@ static int list_hot_pages(const struct image_threads *threads, uint64_t **ret, s
 		return -ENOMEM;
 	for (size_t i = 0; i < threads->n; i++) {
 		const struct image_thread *t = threads->v[i];
-		const struct user_regs_struct *g = &t->regs;
+		const struct regs *g = &t->regs;
 		const uint64_t at[] = {REG_IP(g),   REG_TLS(g),    REG_TLS(g) - IMAGE_PAGE,
 				       t->rseq.ptr, t->robust_ptr, t->tid_address,
 				       REG_ARG0(g), REG_ARG1(g),   REG_ARG2(g),

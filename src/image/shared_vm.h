@@ -3,7 +3,6 @@
 #ifndef GODWIT_IMAGE_SHARED_VM_H
 #define GODWIT_IMAGE_SHARED_VM_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 bool shared_vm_with(pid_t pid, pid_t other);

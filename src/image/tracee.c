@@ -2,9 +2,7 @@
 /* Tracing of one task by ptrace(2) in the SEIZE style; see tracee.h for what is promised. */
 #include "tracee.h"
 
-#include <elf.h>
 #include <errno.h>
-#include <linux/audit.h>
 #include <setjmp.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,6 +16,7 @@
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "image.h"
+#include "stop.h"
 
 #define PEEKS_MOST 64 /* the kernel goes through the queue anew for each */
 #define TRACEE_OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE)
@@ -223,6 +222,7 @@ int tracee_poll(struct tracee *t)
 	if (status >> 16 == PTRACE_EVENT_EXIT)
 		return holds_end(t);
 	classify(t, status);
+	stop_note(t);
 	return 1;
 }
 
@@ -367,6 +367,7 @@ int tracee_resume(struct tracee *t, enum tracee_resume how, int sig)
 	if (r == 0) {
 		if (t->sigstop == SIGSTOP_DUE)
 			t->sigstop = SIGSTOP_TAKEN;
+		stop_note_resume(t, how == TRACEE_TO_SYSCALL || how == TRACEE_LISTEN || (t->asked && !t->entered));
 		t->stop = TRACEE_RUNNING;
 		if (how != TRACEE_TO_SYSCALL)
 			t->entered = false;
@@ -393,27 +394,6 @@ int tracee_begin_handler(struct tracee *t, int sig, uint64_t deadline_ns)
 	if (r == 0 && (t->stop != TRACEE_SIGNAL || t->sig != SIGTRAP || t->info.si_code != SIGTRAP))
 		r = -EFAULT;
 	return r;
-}
-
-int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret)
-{
-	return request(PTRACE_GETREGS, t, 0, (uintptr_t)ret);
-}
-
-int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs)
-{
-	return request(PTRACE_SETREGS, t, 0, (uintptr_t)regs);
-}
-
-bool tracee_is_compat(struct tracee *t, const struct user_regs_struct *regs)
-{
-	struct __ptrace_syscall_info info = {.arch = AUDIT_ARCH_X86_64};
-
-	/* The kernel knows until the task returns to user mode: TS_COMPAT in arch/x86/include/asm/syscall.h. The
-	 * request fails only for a task that was killed, as the caller's next one will. */
-	if ((int64_t)REG_CALL(regs) >= 0)
-		(void)!request(PTRACE_GET_SYSCALL_INFO, t, sizeof(info), (uintptr_t)&info);
-	return !regs_are_64bit(regs) || info.arch != AUDIT_ARCH_X86_64;
 }
 
 int tracee_mask_all(struct tracee *t)
@@ -547,7 +527,7 @@ bool tracee_takes_stop(struct tracee *t)
 	return is_stop;
 }
 
-int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)
+int tracee_settle(struct tracee *t, const struct regs *regs, uint64_t deadline_ns)
 {
 	int r;
 
@@ -566,13 +546,13 @@ int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_
 		if (t->stop == TRACEE_ENDED)
 			return -ESRCH;
 	}
-	r = tracee_set_regs(t, regs);
+	r = stop_set_for_kernel(t, regs, deadline_ns);
 	if (r == 0)
 		r = tracee_unmask(t);
 	return r < 0 || !t->exitkill ? r : tracee_exitkill(t, false);
 }
 
-int tracee_leave(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)
+int tracee_leave(struct tracee *t, const struct regs *regs, uint64_t deadline_ns)
 {
 	int r = tracee_settle(t, regs, deadline_ns);
 
@@ -584,6 +564,7 @@ int tracee_detach(struct tracee *t, int sig)
 	int how = !t->followed ? PTRACE_DETACH : t->stop == TRACEE_GROUP ? PTRACE_LISTEN : PTRACE_SYSCALL;
 	int r = request(how, t, 0, (uintptr_t)sig);
 
+	stop_note_resume(t, false);
 	if (r == 0)
 		t->stop = TRACEE_RUNNING;
 	return r;

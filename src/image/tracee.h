@@ -10,13 +10,11 @@
 #ifndef GODWIT_IMAGE_TRACEE_H
 #define GODWIT_IMAGE_TRACEE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <signal.h>
 #include <sys/types.h>
-#include <sys/user.h>
 #include "../base/err.h"
-#include "x86_64/regs.h"
+#include "regs.h"
 
 #define NEVER_BLOCKED ((1ULL << (SIGKILL - 1)) | (1ULL << (SIGSTOP - 1))) /* in a signal mask of the kernel */
 #define KERNEL_SIGSET_BYTES 8
@@ -66,6 +64,7 @@ struct tracee {
 	       SIGSTOP_DUE, /* the task stands before it */
 	       SIGSTOP_TAKEN, /* the task is driven on, although its process may be stopped */
 	} sigstop;
+	struct stop_memory memory;
 };
 
 void tracee_init(struct tracee *t, pid_t pid);
@@ -119,12 +118,15 @@ int tracee_resume(struct tracee *t, enum tracee_resume how, int sig) _must_check
  * before is gone. Whether sig is blocked does not matter, and stays. -EFAULT: the kernel could not write its frame. */
 int tracee_begin_handler(struct tracee *t, int sig, uint64_t deadline_ns) _must_check_;
 
-int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret) _must_check_;
-int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs) _must_check_;
+int tracee_get_regs(struct tracee *t, struct regs *ret) _must_check_;
+int tracee_set_regs(struct tracee *t, const struct regs *regs) _must_check_;
+/* For a task at home that has just come to TRACEE_EVENT or TRACEE_GROUP: where the kernel hides what became of its last
+ * call, that is found out. It may make the call again for that, and stands at one of the two stops afterwards. */
+int tracee_clarify(struct tracee *t) _must_check_;
 
 /* Does it run 32-bit code, or stand in or at the end of a call by `int 0x80`? REG_CALL is then a number of another
  * table. */
-bool tracee_is_compat(struct tracee *t, const struct user_regs_struct *regs);
+bool tracee_is_compat(struct tracee *t, const struct regs *regs);
 
 /* Blocks every signal in the task, so that injected calls cannot be interrupted; and undoes it. */
 int tracee_mask_all(struct tracee *t) _must_check_;
@@ -172,10 +174,11 @@ int tracee_end_call(struct tracee *t, int64_t *ret) _must_check_;
 int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size) _must_check_;
 
 /* Brings the task to a stop where the kernel still decides about restarting an interrupted call, with its own mask and
- * registers `regs`, whose rax may be a restart code: whatever becomes of the tracer, it goes on rightly from there. */
-int tracee_settle(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns) _must_check_;
+ * registers `regs`, whose result may be a restart code: whatever becomes of the tracer, it goes on rightly from there.
+ */
+int tracee_settle(struct tracee *t, const struct regs *regs, uint64_t deadline_ns) _must_check_;
 /* tracee_settle(), then detached. Tasks stopped by job control stay stopped. */
-int tracee_leave(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns) _must_check_;
+int tracee_leave(struct tracee *t, const struct regs *regs, uint64_t deadline_ns) _must_check_;
 
 /* Lets the task go from TRACEE_SIGNAL, with that signal; or (0) from the end of a call, or for another tracer. */
 int tracee_detach(struct tracee *t, int sig) _must_check_;

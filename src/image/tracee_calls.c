@@ -7,9 +7,9 @@
 
 #include "../base/clock.h"
 #include "image.h"
+#include "stop.h"
 
-/* Resumes to the next syscall stop. Group stops and interrupts that come between are passed over. */
-static int to_syscall_stop(struct tracee *t, enum tracee_stop wanted, uint64_t deadline_ns)
+int stop_at_call(struct tracee *t, enum tracee_stop wanted, uint64_t deadline_ns)
 {
 	for (;;) {
 		int r = tracee_resume(t, TRACEE_TO_SYSCALL, 0);
@@ -29,28 +29,21 @@ static int to_syscall_stop(struct tracee *t, enum tracee_stop wanted, uint64_t d
 	}
 }
 
-/* The registers with which the task makes a call. */
-static void call_registers(const struct tracee *t, struct user_regs_struct *regs, unsigned nr, const uint64_t args[6])
-{
-	regs_set_call(regs, t->syscall_ip, nr, args);
-	REG_FLAGS(regs) &= ~0x500ULL; /* neither TF nor DF */
-}
-
-static int enter_call(struct tracee *t, const struct user_regs_struct *regs, uint64_t deadline_ns)
+static int enter_call(struct tracee *t, const struct regs *regs, uint64_t deadline_ns)
 {
 	int r = tracee_set_regs(t, regs);
 
-	return r < 0 ? r : to_syscall_stop(t, TRACEE_ENTER, deadline_ns);
+	return r < 0 ? r : stop_at_call(t, TRACEE_ENTER, deadline_ns);
 }
 
 int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], uint64_t deadline_ns)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = tracee_get_regs(t, &regs);
 
 	if (r < 0)
 		return r;
-	call_registers(t, &regs, nr, args);
+	regs_set_call(&regs, t->syscall_ip, nr, args);
 	r = enter_call(t, &regs, deadline_ns);
 	return r < 0 ? r : tracee_resume(t, TRACEE_TO_SYSCALL, 0);
 }
@@ -64,19 +57,19 @@ int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uin
 		   uint64_t a4, uint64_t a5)
 {
 	uint64_t deadline = tracee_call_deadline(t);
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = tracee_get_regs(t, &regs);
 
 	if (r < 0)
 		return r;
-	call_registers(t, &regs, nr, (uint64_t[]){a0, a1, a2, a3, a4, a5});
+	regs_set_call(&regs, t->syscall_ip, nr, (uint64_t[]){a0, a1, a2, a3, a4, a5});
 	/* Job control makes clone() give up, whatever is blocked: kernel/fork.c, copy_process(). */
 	do {
-		struct user_regs_struct now;
+		struct regs now;
 
 		r = enter_call(t, &regs, deadline);
 		if (r == 0)
-			r = to_syscall_stop(t, TRACEE_EXIT, deadline);
+			r = stop_at_call(t, TRACEE_EXIT, deadline);
 		if (r == 0)
 			r = tracee_get_regs(t, &now);
 		if (r == 0)
@@ -101,11 +94,11 @@ int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd)
 	return make_process(t, ret, SYS_clone, flags, 0, pidfd);
 }
 
-/* A call that fails returns to a stack that is none. */
+/* A call that fails returns to nowhere. */
 static int run_to_birth(struct tracee *t, int64_t *ret)
 {
 	uint64_t deadline = tracee_call_deadline(t);
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	do {
@@ -128,13 +121,14 @@ static int run_to_birth(struct tracee *t, int64_t *ret)
 
 int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = tracee_get_regs(t, &regs);
 
 	if (r < 0)
 		return r;
-	call_registers(t, &regs, SYS_clone, (uint64_t[]){flags, 0, 0, child_tid, 0, word});
-	REG_SP(&regs) = 0;
+	regs_set_call(&regs, t->syscall_ip, SYS_clone,
+		      (const uint64_t[]){[0] = flags, [CLONE_ARG_CHILD_TID] = child_tid, [5] = word});
+	regs_spoil_return(&regs);
 	t->child = 0;
 	r = tracee_set_regs(t, &regs);
 	if (r == 0)
@@ -146,8 +140,8 @@ int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t ch
 
 int tracee_end_call(struct tracee *t, int64_t *ret)
 {
-	struct user_regs_struct regs;
-	int r = to_syscall_stop(t, TRACEE_EXIT, tracee_call_deadline(t));
+	struct regs regs;
+	int r = stop_at_call(t, TRACEE_EXIT, tracee_call_deadline(t));
 
 	if (r == 0)
 		r = tracee_get_regs(t, &regs);

@@ -85,7 +85,7 @@ int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end)
 
 		if (r < 0)
 			return r;
-		for (size_t i = 0; i + 1 < sizeof(page); i++) {
+		for (size_t i = 0; i + SYSCALL_SIZE <= sizeof(page); i += SYSCALL_ALIGN) {
 			if (memcmp(page + i, SYSCALL_CODE, SYSCALL_SIZE) == 0) {
 				t->syscall_ip = a + i;
 				return 0;

@@ -8,7 +8,6 @@
 #ifndef GODWIT_IMAGE_TWIN_H
 #define GODWIT_IMAGE_TWIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 #include "../base/cleanup.h"

@@ -67,7 +67,7 @@ int exec_users_find(const char *word, enum exec_users *ret)
 {
 	static const char *const words[] = {"nobody", "users", "all"};
 
-	_Static_assert(ARRAY_SIZE(words) == EXEC_USERS__MAX, "each has a word");
+	static_assert(ARRAY_SIZE(words) == EXEC_USERS__MAX, "each has a word");
 	for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
 		if (!strcmp(word, words[i])) {
 			*ret = (enum exec_users)i;

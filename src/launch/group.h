@@ -15,7 +15,6 @@
 #ifndef GODWIT_LAUNCH_GROUP_H
 #define GODWIT_LAUNCH_GROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "base/err.h"
 

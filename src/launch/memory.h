@@ -8,7 +8,6 @@
 #ifndef GODWIT_LAUNCH_MEMORY_H
 #define GODWIT_LAUNCH_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/err.h"

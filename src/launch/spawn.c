@@ -119,8 +119,8 @@ static void leave_room_for_stacks(void)
 }
 
 /* In the child. The pipe end that tells about a failed execve is kept at 3, close-on-exec. */
-static _Noreturn void child(char *const argv[], char *const env[], enum kind kind, const char *group, int in,
-			    int pipe_fd)
+[[noreturn]] static void child(char *const argv[], char *const env[], enum kind kind, const char *group, int in,
+			       int pipe_fd)
 {
 	struct sigaction sa = {.sa_handler = SIG_DFL};
 	char helpers[600];

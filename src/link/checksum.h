@@ -3,7 +3,6 @@
 #ifndef GODWIT_LINK_CHECKSUM_H
 #define GODWIT_LINK_CHECKSUM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/uio.h>
 

@@ -11,7 +11,6 @@
 #ifndef GODWIT_LINK_KEYS_H
 #define GODWIT_LINK_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/err.h"

@@ -15,7 +15,6 @@
 #ifndef GODWIT_LINK_LINK_H
 #define GODWIT_LINK_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"

@@ -6,7 +6,6 @@
 #ifndef GODWIT_LINK_REMOVED_H
 #define GODWIT_LINK_REMOVED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* In godwitd's run directory: a line with its name for each removal, and an empty one when any node has got another

@@ -9,7 +9,6 @@
 #ifndef GODWIT_LINK_SOCKET_BIO_H
 #define GODWIT_LINK_SOCKET_BIO_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <openssl/bio.h>
 #include "../base/buf.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_LINK_SPEED_H
 #define GODWIT_LINK_SPEED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct speed {

@@ -7,7 +7,6 @@
 #ifndef GODWIT_LINK_WORTH_H
 #define GODWIT_LINK_WORTH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -63,9 +63,9 @@ struct hot {
 	uint32_t link_until_s; /* until then */
 } __attribute__((aligned(64)));
 
-_Static_assert(sizeof(struct pulse) == 16, "four of them are a cache line");
-_Static_assert(sizeof(struct hot) == 64, "one cache line");
-_Static_assert(OUT_MAX <= UINT8_MAX, "hot.n_out counts them");
+static_assert(sizeof(struct pulse) == 16, "four of them are a cache line");
+static_assert(sizeof(struct hot) == 64, "one cache line");
+static_assert(OUT_MAX <= UINT8_MAX, "hot.n_out counts them");
 
 struct cold {
 	uint64_t hash; /* of the name */

@@ -23,6 +23,8 @@ enum policy_why node_check(const struct policy *p, const struct hot *h, uint64_t
 	int64_t age = (int64_t)p->now - is->born_ns, room;
 
 	*value = *threshold = 0;
+	if (h->state & POLICY_FOREIGN)
+		return POLICY_WHY_FOREIGN;
 	if (is->failed || h->state & POLICY_CUT)
 		return POLICY_WHY_NODE_UNREACHABLE;
 	if (is->left || h->state & POLICY_LEAVING || !(h->state & POLICY_UP))

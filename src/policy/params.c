@@ -14,7 +14,7 @@ static const struct policy_param_info params[] = {
 #undef POLICY_PARAM
 };
 
-#define POLICY_PARAM(name, def, min, max, unit, help) _Static_assert((min) <= (def) && (def) <= (max), #name);
+#define POLICY_PARAM(name, def, min, max, unit, help) static_assert((min) <= (def) && (def) <= (max), #name);
 #include "policy_params.def"
 #undef POLICY_PARAM
 
@@ -24,8 +24,8 @@ static const struct policy_why_info whys[] = {
 #undef POLICY_WHY
 };
 
-_Static_assert(ARRAY_SIZE(whys) == POLICY_WHY__MAX, "one row for each reason");
-_Static_assert(POLICY_WHY__MAX <= 64, "proc_check() takes reasons as bits of 64");
+static_assert(ARRAY_SIZE(whys) == POLICY_WHY__MAX, "one row for each reason");
+static_assert(POLICY_WHY__MAX <= 64, "proc_check() takes reasons as bits of 64");
 
 void policy_params_init(struct policy_params *ret)
 {

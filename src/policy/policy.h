@@ -18,7 +18,6 @@
 #ifndef GODWIT_POLICY_POLICY_H
 #define GODWIT_POLICY_POLICY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/cleanup.h"
@@ -45,7 +44,11 @@ enum policy_state {
 	/* 64 is used by src/node on the wire */
 	POLICY_CUT = 128, /* never on the wire: this node can open no connection to it, and so send it nothing */
 	POLICY_ANSWERS = 256, /* its daemon knows PEER_ASK */
+	/* 512 and 1024 are used by src/node on the wire */
+	POLICY_FOREIGN = 2048, /* never on the wire: a machine of another kind, which cannot run our programs */
 };
+
+#define POLICY_TAKES_NONE (POLICY_BLOCK | POLICY_LEAVING | POLICY_CUT | POLICY_FOREIGN) /* of this node's processes */
 
 /* ---- parameters ------------------------------------------------------------------------------------------ */
 

@@ -53,7 +53,7 @@ static uint64_t number(struct tape *t, uint64_t v, unsigned size)
 	return v;
 }
 
-#define NUMBER(t, field) ((field) = (__typeof__(field))number(t, (uint64_t)(field), sizeof(field)))
+#define NUMBER(t, field) ((field) = (typeof(field))number(t, (uint64_t)(field), sizeof(field)))
 
 static void flag(struct tape *t, bool *v)
 {
@@ -245,7 +245,7 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		NUMBER(t, ev->place.sampled_milli);
 		NUMBER(t, ev->place.rss);
 		NUMBER(t, ev->place.work_us);
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case POLICY_EV_PLACE:
 		NUMBER(t, ev->place.token);
 		NUMBER(t, ev->place.bytes);

@@ -8,8 +8,6 @@
 #ifndef GODWIT_PRIVILEGE_OWN_FILTER_H
 #define GODWIT_PRIVILEGE_OWN_FILTER_H
 
-#include <stdbool.h>
-
 #include "base/err.h"
 #include "programs.h"
 

@@ -4,7 +4,6 @@
 #define GODWIT_PRIVILEGE_RIGHTS_H
 
 #include <linux/capability.h>
-#include <stdbool.h>
 
 #include "base/cleanup.h"
 #include "programs.h"

@@ -11,7 +11,6 @@
 #ifndef GODWIT_SANDBOX_CGROUP_H
 #define GODWIT_SANDBOX_CGROUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 #include "base/err.h"

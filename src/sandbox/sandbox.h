@@ -20,7 +20,6 @@
 #define GODWIT_SANDBOX_SANDBOX_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/err.h"

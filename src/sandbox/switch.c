@@ -114,7 +114,7 @@ static uint64_t arrival_ns(struct msghdr *m)
 static bool receive(struct ethernet *all)
 {
 	static uint8_t bytes[FRAME_MAX];
-	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
+	alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct timespec))];
 	struct sockaddr_ll from = {0};
 	struct msghdr m = {.msg_name = &from,
 			   .msg_namelen = sizeof(from),
@@ -144,7 +144,7 @@ static uint64_t send_due(int fd, struct port *p)
 	return UINT64_MAX;
 }
 
-static _Noreturn void serve(struct ethernet *all)
+[[noreturn]] static void serve(struct ethernet *all)
 {
 	for (;;) {
 		struct pollfd came = {.fd = all->fd, .events = POLLIN};
@@ -193,7 +193,7 @@ static int plug_in(struct ethernet *all, const struct sandbox *s)
 }
 
 /* Keeps no descriptor of its caller, who may wait for the end of a pipe, nor the sandbox's lock. */
-static _Noreturn void become_switch(const struct sandbox *s, int told)
+[[noreturn]] static void become_switch(const struct sandbox *s, int told)
 {
 	static struct ethernet all;
 	int r;

@@ -29,7 +29,7 @@ static int input_fd(const char *input)
 	return fd;
 }
 
-__attribute__((noreturn)) static void child(char *const argv[], int in, int out, const char *netns)
+[[noreturn]] static void child(char *const argv[], int in, int out, const char *netns)
 {
 	if (netns) {
 		int fd = open(netns, O_RDONLY | O_CLOEXEC);

@@ -7,7 +7,6 @@
 #ifndef GODWIT_SIM_SIM_H
 #define GODWIT_SIM_SIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include "base/err.h"

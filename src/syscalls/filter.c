@@ -6,7 +6,6 @@
  * change mappings only. Must not: allow a number without a row.
  */
 #include <errno.h>
-#include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <stddef.h>
@@ -15,6 +14,7 @@
 #include <string.h>
 
 #include "../base/cleanup.h"
+#include "machine.h"
 #include "table.h"
 
 #define RANGES_MAX 128
@@ -290,16 +290,12 @@ static int emit_tree(struct program *p, unsigned lo, unsigned hi)
  * kernel's bitmap. */
 static int emit_direct(struct program *p)
 {
-	const uint8_t calls = (uint8_t)__builtin_popcount(SYSC_DIRECT_CALLS), tests = 8;
-	uint8_t left = calls;
-	int r = emit(p, BPF_JMP | BPF_JGT | BPF_K, 31U - (unsigned)__builtin_clz(SYSC_DIRECT_CALLS), calls + tests, 0);
+	static const unsigned calls[] = {SYSC_DIRECT_CALLS};
+	const uint8_t tests = 8;
+	int r = 0;
 
-	for (unsigned nr = 0; r == 0 && left; nr++) {
-		if (!(SYSC_DIRECT_CALLS >> nr & 1))
-			continue;
-		left--;
-		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, nr, left, left ? 0 : tests);
-	}
+	for (uint8_t left = ARRAY_SIZE(calls); r == 0 && left--;)
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, calls[left], left, left ? 0 : tests);
 	if (r == 0)
 		r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->f.direct_ip, 3);
 	if (r == 0)
@@ -318,9 +314,9 @@ static int make_program(struct program *p)
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch), 0, 0);
 	if (r == 0)
-		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH_X86_64, 1, 0);
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, MACHINE_AUDIT_ARCH, 1, 0);
 	if (r == 0)
-		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0); /* `int 0x80` */
+		r = emit(p, BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF, 0, 0); /* a call of 32-bit code */
 	if (r == 0)
 		r = emit(p, BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr), 0, 0);
 	if (r == 0 && p->f.direct_ip)

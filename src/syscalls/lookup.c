@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -346,7 +347,7 @@ uint64_t sysc_arg_length(const struct sysc_arg *a, const uint64_t args[6])
 		/* The kernel copies whole words of 64 bits. */
 		return (int32_t)n < 0 ? UINT64_MAX : ((uint64_t)(uint32_t)n + 63) / 64 * 8;
 	}
-	if (__builtin_mul_overflow(n, a->mul, &n) || __builtin_add_overflow(n, a->add, &n))
+	if (ckd_mul(&n, n, a->mul) || ckd_add(&n, n, a->add))
 		return UINT64_MAX;
 	return n;
 }

@@ -6,7 +6,6 @@
 #ifndef GODWIT_SYSCALLS_MEANING_H
 #define GODWIT_SYSCALLS_MEANING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum sysc_meaning {

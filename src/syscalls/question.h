@@ -3,9 +3,8 @@
 #ifndef GODWIT_SYSCALLS_QUESTION_H
 #define GODWIT_SYSCALLS_QUESTION_H
 
+#include "machine.h"
 #include "syscalls.h"
-
-#define LARGE_FILE 0100000 /* O_LARGEFILE, which the C library's header makes 0 */
 
 /* The numbers travel in ANSWERS. */
 enum sysc_asks {

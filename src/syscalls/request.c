@@ -18,7 +18,7 @@
 #define PAGE 4096
 #define PATH_CAP 4096 /* the kernel's PATH_MAX, with the NUL */
 
-/* Offsets in struct msghdr of x86-64. */
+/* Offsets in struct msghdr. */
 enum { MSG_NAME = 0, MSG_NAMELEN = 8, MSG_IOV = 16, MSG_IOVLEN = 24, MSG_CONTROL = 32, MSG_CONTROLLEN = 40 };
 
 struct fix { /* "the pointer at off is to be that of target" */

@@ -14,7 +14,7 @@
 #include "segment.h"
 
 #define IOV_SIZE 16
-/* Offsets in struct msghdr of x86-64. */
+/* Offsets in struct msghdr. */
 enum { MSG_IOV = 16, MSG_IOVLEN = 24, MSG_CONTROL = 32 };
 #define NONE (-1)
 

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "machine.h"
 #include "symbols.h"
 
 #define SHOWN_BYTES 32
@@ -36,7 +37,7 @@ static const struct symbol oflags[] = {
     S(O_DSYNC),
     S(O_ASYNC),
     S(O_DIRECT),
-    {0100000, "O_LARGEFILE"},
+    {LARGE_FILE, "O_LARGEFILE"},
     S(O_TMPFILE),
     S(O_DIRECTORY),
     S(O_NOFOLLOW),

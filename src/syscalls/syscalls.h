@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The system-call table of x86-64 and what follows from it: the guests' seccomp filter, the marshalling of a
+ * The system-call table and what follows from it: the guests' seccomp filter, the marshalling of a
  * forwarded call on both ends, and the decoder for `godwit trace`.
  * Promise: one row for every call number of Linux 6.18, all knowledge about a call in that row. Pure: memory of
  * the guest comes in through struct sysc_memory. Must not: execute a call, do I/O, log.
@@ -14,10 +14,10 @@
 #ifndef GODWIT_SYSCALLS_SYSCALLS_H
 #define GODWIT_SYSCALLS_SYSCALLS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stddef.h>
 #include <sys/types.h>
+#include "call_numbers.h"
 #include "meaning.h"
 #include "../base/buf.h"
 
@@ -120,8 +120,7 @@ bool sysc_allocates(unsigned nr);
 
 /* On its host a guest has direct files below this descriptor, and its two files of memory from there on. */
 #define SYSC_DIRECT_FDS 1022
-/* Bits by number: read, write, lseek, pread64, pwrite64, readv, writev. */
-#define SYSC_DIRECT_CALLS 0x1e0103U
+#define SYSC_DIRECT_CALLS SYS_read, SYS_write, SYS_lseek, SYS_pread64, SYS_pwrite64, SYS_readv, SYS_writev
 
 bool sysc_names(unsigned nr, const uint64_t args[6], int fd); /* is that descriptor one of its arguments? */
 bool sysc_has_path(unsigned nr);

@@ -7,7 +7,6 @@
 #ifndef GODWIT_SYSCALLS_TABLE_H
 #define GODWIT_SYSCALLS_TABLE_H
 
-#include <stdbool.h>
 #include "syscalls.h"
 
 enum arg_kind {

@@ -10,7 +10,6 @@
 #ifndef GODWIT_WIRE_DIRECT_H
 #define GODWIT_WIRE_DIRECT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "../base/err.h"

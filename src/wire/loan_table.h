@@ -6,7 +6,6 @@
 #ifndef GODWIT_WIRE_LOAN_TABLE_H
 #define GODWIT_WIRE_LOAN_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/cleanup.h"

@@ -4,7 +4,6 @@
 #define GODWIT_WIRE_NAMES_H
 
 #include <dirent.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

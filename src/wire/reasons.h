@@ -7,8 +7,6 @@
 #ifndef GODWIT_WIRE_REASONS_H
 #define GODWIT_WIRE_REASONS_H
 
-#include <stdbool.h>
-
 enum reason {
 #define REASON(number, name, kind, word, sentence) REASON_##name = number,
 #include "reasons.def"

@@ -21,7 +21,6 @@
 #ifndef GODWIT_WIRE_WIRE_H
 #define GODWIT_WIRE_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -90,6 +89,8 @@ enum wire_from {
 	WIRE_FROM_KEYS = 1024, /* godwit-keys */
 };
 
+#define WIRE_STATE_KIND_SHIFT 9 /* node_entry.state has two bits of enum machine_kind */
+#define WIRE_STATE_KIND(state) ((state) >> WIRE_STATE_KIND_SHIFT & 3)
 #define WIRE_STATE_NEWER 64 /* node_entry.state: its node knows the messages after version 0.1.0; see PROTOCOL.md */
 
 /* State of a helper in HELPER_HELLO and HELPER_STATUS. */

@@ -11,8 +11,8 @@
 #include "image/x86_64/access.h"
 #include "image/x86_64/binding.h"
 #include "image/x86_64/detour.h"
-#include "image/x86_64/trap.h"
-#include "image/x86_64/vdso.h"
+#include "image/x86_64/cpuid_trap.h"
+#include "image/x86_64/vdso_places.h"
 #include "input.h"
 
 #define BASE 0x400000ULL
@@ -38,7 +38,7 @@ static int write_memory(void *ctx, uint64_t addr, const void *p, size_t n)
 
 static const struct sigframe_memory stack = {read_memory, write_memory};
 
-static void shared_access(struct user_regs_struct *regs)
+static void shared_access(struct regs *regs)
 {
 	uint8_t code[ACCESS_CODE_BYTES];
 	struct user_fpregs_struct vectors = {0};
@@ -60,7 +60,7 @@ static void must_patch_inside(const struct patch *p)
 	must(!p->n || (is_inside(p->at, p->n) && !memcmp(p->was, memory + (p->at - BASE), p->n)));
 }
 
-static void around_call(struct user_regs_struct *regs)
+static void around_call(struct regs *regs)
 {
 	struct detour d = {.call = regs->rip, .trampoline.at = BASE + 0x10000};
 
@@ -77,13 +77,13 @@ static bool read_file(const struct elf_file *f, uint64_t offset, void *ret, size
 	return offset <= size && read_memory(NULL, BASE + offset, ret, n) == 0;
 }
 
-static void elf_file(struct user_regs_struct *regs)
+static void elf_file(struct regs *regs)
 {
 	(void)elf_has_section(&(struct elf_file){read_file}, "__rseq_cs");
 	(void)elf_code_ends_before(&(struct elf_file){read_file}, regs->rip - BASE);
 }
 
-static void vdso(struct user_regs_struct *regs)
+static void vdso(struct regs *regs)
 {
 	struct vdso_copy copy = {.at = BASE, .stub = BASE - VDSO_STUB_SIZE};
 	struct err e = {0};
@@ -96,7 +96,7 @@ static bool read_byte(void *arg, uint64_t addr, uint8_t *ret)
 	return read_memory(NULL, addr, ret, 1) == 0;
 }
 
-static void trap(struct user_regs_struct *regs)
+static void trap(struct regs *regs)
 {
 	static const struct {
 		int signo, code;
@@ -116,7 +116,7 @@ static void trap(struct user_regs_struct *regs)
 	}
 }
 
-static void signal_frame(struct user_regs_struct *regs)
+static void signal_frame(struct regs *regs)
 {
 	static struct sigframe_context c;
 	struct sigframe_stack alternate;
@@ -129,7 +129,7 @@ static void signal_frame(struct user_regs_struct *regs)
 		must(c.xstate_len <= sizeof(c.xstate));
 }
 
-static void binding(struct user_regs_struct *regs)
+static void binding(struct regs *regs)
 {
 	(void)!binding_narrow(regs, &(struct cpu_layout){0}, &stack);
 	(void)!binding_drop_mpx(regs, &here, &stack);
@@ -137,13 +137,13 @@ static void binding(struct user_regs_struct *regs)
 
 static const struct {
 	char letter;
-	void (*read)(struct user_regs_struct *regs);
+	void (*read)(struct regs *regs);
 } kinds[] = {{'A', shared_access}, {'D', around_call},  {'E', elf_file}, {'V', vdso},
 	     {'T', trap},          {'F', signal_frame}, {'B', binding}};
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
-	struct user_regs_struct regs = {0};
+	struct regs regs = {0};
 
 	if (n < 4)
 		return 0;

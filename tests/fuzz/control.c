@@ -85,7 +85,7 @@ __attribute__((no_sanitize_address)) static int wait_for_ever(void *arg)
 
 static void begin_process(int k)
 {
-	static _Alignas(16) char stacks[ARRAY_SIZE(child)][16384];
+	static alignas(16) char stacks[ARRAY_SIZE(child)][16384];
 
 	if (child[k])
 		(void)waitpid(child[k], NULL, 0);

@@ -67,13 +67,13 @@ bool tracee_takes_stop(struct tracee *t)
 	return false;
 }
 
-int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret)
+int tracee_get_regs(struct tracee *t, struct regs *ret)
 {
-	*ret = (struct user_regs_struct){0};
+	*ret = (struct regs){0};
 	return 0;
 }
 
-int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs)
+int tracee_set_regs(struct tracee *t, const struct regs *regs)
 {
 	return 0;
 }

@@ -3,7 +3,6 @@
 #ifndef GODWIT_TESTS_FUZZ_INPUT_H
 #define GODWIT_TESTS_FUZZ_INPUT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

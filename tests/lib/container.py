@@ -18,7 +18,7 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 def call_numbers():
     with open(os.path.join(TOP, 'src/syscalls/syscalls.tbl')) as f:
-        return {words[1]: int(words[0]) for words in map(str.split, f) if words and words[0].isdigit()}
+        return {words[2]: int(words[0]) for words in map(str.split, f) if words and words[0].isdigit()}
 
 
 def enter_user_namespace(count):

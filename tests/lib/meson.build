@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
+if not machine_code
+  subdir_done() # such a build only moves tests/programs
+endif
 executable('bind-slowly', 'bind-slowly.c', override_options : ['b_sanitize=none'])
 executable('ask-cpu', 'ask-cpu.c', link_args : '-pthread', override_options : ['b_sanitize=none'])
 executable('traced-by-child', 'traced-by-child.c', link_args : '-pthread', override_options : ['b_sanitize=none'])

@@ -28,7 +28,7 @@ def rows():
         for line in f:
             if line[:1].isdigit():
                 w = line.split()
-                found[w[1]] = w[2].split('/')[0]
+                found[w[2]] = w[3].split('/')[0]
     return found
 
 

@@ -61,7 +61,9 @@ static void round_(void)
 		step(3, vdso(CLOCK_MONOTONIC_COARSE));
 		step(4, d);
 		step(5, vdso(CLOCK_MONOTONIC_RAW));
+#ifdef SYS_time
 		step(6, (int64_t)syscall(SYS_time, NULL) * NS);
+#endif
 		must(last[3] <= vdso(CLOCK_MONOTONIC));
 		must(d / NS + 1 >= t && t + MOVED / NS >= d / NS);
 	}

@@ -40,11 +40,17 @@ static void round_(void)
 	say_result("sleep", syscall(SYS_nanosleep, nowhere, NULL));
 	say_result("limit", syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, NULL, nowhere));
 	say_result("pipe", syscall(SYS_pipe2, nowhere, 0));
+#ifdef SYS_mkdir
 	say_result("directory", syscall(SYS_mkdir, nowhere, 0700));
+#endif
 	say_result("message", syscall(SYS_sendmsg, s, nowhere, 0));
 	say_result("event", syscall(SYS_epoll_ctl, s, EPOLL_CTL_ADD, fd, nowhere));
+#ifdef SYS_poll
 	say_result("poll", syscall(SYS_poll, nowhere, 1L, 0L));
+#endif
+#ifdef SYS_select
 	say_result("select", syscall(SYS_select, 1L, nowhere, NULL, NULL, NULL));
+#endif
 	say_result("the kernel's", syscall(SYS_write, fd, 0xffffffff81000000UL, 10L));
 	say_result("no address at all", syscall(SYS_write, fd, 0x8000000000000000UL, 10L));
 	must(fstat(fd, &st) == 0 && access("f", F_OK) == 0);

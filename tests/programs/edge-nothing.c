@@ -36,7 +36,9 @@ static void round_(void)
 	say_result("ppoll", ppoll(NULL, 0, &none, NULL));
 	say_result("select", select(0, NULL, NULL, NULL, &tv));
 	say("groups %d", getgroups(0, NULL) >= 0);
+#ifdef SYS_readlink
 	say_result("no link", syscall(SYS_readlink, "/proc/self", nowhere, 0L));
+#endif
 	say_result("no directory", syscall(SYS_getcwd, nowhere, 0L));
 	say_result("no entries", syscall(SYS_getdents64, fd, nowhere, 0L));
 	say_result("attributes", syscall(SYS_flistxattr, fd, nowhere, 0L) >= 0 ? 0 : -1);

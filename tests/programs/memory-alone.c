@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "code.h"
 #include "promise.h"
 
 #define PAGE 4096L
@@ -65,11 +66,9 @@ static void share(unsigned char *p)
 /* Code is written in one place and runs in another, as compilers at run time do it where no memory may be both. */
 static int run(unsigned char *written, unsigned char *runs, unsigned char value)
 {
-	static const unsigned char code[] = {0xb8, 0, 0, 0, 0, 0xc3}; /* mov $0,%eax; ret */
 	int (*f)(void);
 
-	memcpy(written, code, sizeof(code));
-	written[1] = value;
+	write_function(written, value);
 	memcpy(&f, &runs, sizeof(runs));
 	return f();
 }

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "code.h"
 #include "promise.h"
 
 static void round_(void)
 {
-	/* mov $imm32, %eax; ret */
-	unsigned char code[6] = {0xb8, 0, 0, 0, 0, 0xc3}, *p;
+	unsigned char *p;
 	int (*f)(void), sum = 0;
 
 	p = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -19,8 +19,7 @@ static void round_(void)
 	memcpy(&f, &p, sizeof(f));
 	for (int i = 0; i < 6; i++) {
 		must(mprotect(p, 4096, PROT_READ | PROT_WRITE) == 0);
-		code[1] = (unsigned char)(i * 10 + 1);
-		memcpy(p, code, sizeof(code));
+		write_function(p, (unsigned char)(i * 10 + 1));
 		must(mprotect(p, 4096, PROT_READ | PROT_EXEC) == 0);
 		sum += f();
 	}

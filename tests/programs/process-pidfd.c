@@ -48,7 +48,7 @@ static void round_(void)
 		    (clone)(what_it_has, stack + sizeof(stack), CLONE_PIDFD | CLONE_VM | CLONE_VFORK, NULL, &pidfd));
 	pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 	while (pid == 0)
-		(void)(syscall)(SYS_pause);
+		(void)(pause)();
 	must(syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, NULL, 0) == 0);
 	await_child("signalled", pid);
 	say_result("no place for it", syscall(SYS_clone, CLONE_PIDFD | SIGCHLD, NULL, 8, NULL, NULL));

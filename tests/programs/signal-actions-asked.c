@@ -12,6 +12,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "code.h"
 #include "promise.h"
 
 static struct actions {
@@ -59,7 +60,7 @@ static void round_(void)
 	say("a bad address %d", ask(SIGILL, (void *)8) < 0 && errno == EFAULT);
 	if (!sigsetjmp(back, 1)) {
 		ask_all(&before);
-		__builtin_trap();
+		undefined_instruction();
 	}
 	say("the same after a fault %d", !memcmp(&before, &in_handler, sizeof(before)));
 

@@ -37,7 +37,9 @@ static void round_(void)
 	t = ns(CLOCK_REALTIME_COARSE);
 	must(syscall(SYS_gettimeofday, &tv, NULL) == 0);
 	must((uint64_t)tv.tv_sec * 1000000000 + (uint64_t)tv.tv_usec * 1000 + 1000 > t);
+#ifdef SYS_time
 	must((uint64_t)syscall(SYS_time, NULL) + 1 >= t / 1000000000);
+#endif
 	say("all advance");
 	say_result("no clock", clock_getres(77, &res));
 	say_result("no clock to read", syscall(SYS_clock_gettime, 77, &res));

@@ -44,7 +44,9 @@ static void round_(void)
 	await_close(a[1]);
 	p[0].fd = -1;
 	show("nobody reads", p, 3, 60000);
+#ifdef SYS_poll
 	say_result("far too many", syscall(SYS_poll, p, 1L << 30, 0));
+#endif
 	must(close(a[1]) == 0 && close(b[0]) == 0);
 }
 

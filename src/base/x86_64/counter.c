@@ -3,7 +3,6 @@
 #include "../counter.h"
 
 #include <cpuid.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/syscall.h>

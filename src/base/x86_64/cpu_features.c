@@ -9,16 +9,14 @@
 #include <asm/prctl.h>
 #include <assert.h>
 #include <cpuid.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "../cleanup.h"
 #include "xsave_sets.h"
 
-#define ARCHITECTURE "x86"
+#define ARCHITECTURE CPU_MARK_X86_64
 #define XSAVE_LEAF 0xd
 #define BOUND_SAVES 0x800eeU /* the sets of registers that glibc saves to bind a function: STATE_SAVE_MASK */
 
@@ -61,7 +59,7 @@ static const struct feature {
 	enum word word;
 	unsigned bit;
 	const char *name;
-	enum kind { USED, KEYS, UNUSED, UNTOLD, AVX512 } kind;
+	enum use { USED, KEYS, UNUSED, UNTOLD, AVX512 } kind;
 } features[] = {
 #define FEATURE(word, bit, name, kind) {word, bit, name, kind},
 #include "cpu_features.def"
@@ -132,16 +130,12 @@ void cpu_features_here(struct cpu_features *ret)
 	*ret = known;
 }
 
-void cpu_features_take(struct cpu_features *ret, const uint8_t *bytes, size_t n)
+const struct cpu_lack *cpu_features_lack(const struct cpu_features *f)
 {
-	*ret = (struct cpu_features){.n = MIN(n, sizeof(ret->bytes))};
-	if (ret->n)
-		memcpy(ret->bytes, bytes, ret->n);
-}
+	static const struct cpu_lack xsave = {"has no XSAVE",
+					      "give a virtual machine the CPU type host, or Haswell or newer"};
 
-bool cpu_features_suffice(const struct cpu_features *f)
-{
-	return !memcmp(f->bytes, ARCHITECTURE, sizeof(ARCHITECTURE)) && (word_of(f, ECX_1) & bit_OSXSAVE);
+	return word_of(f, ECX_1) & bit_OSXSAVE ? NULL : &xsave;
 }
 
 void cpu_features_drop(struct cpu_features *f, const char *name)
@@ -154,23 +148,6 @@ void cpu_features_drop(struct cpu_features *f, const char *name)
 
 /* ---- comparing -------------------------------------------------------------------------------------------------- */
 
-static void add_name(char names[static CPU_NAMES_MAX], const char *name)
-{
-	static const char more[] = " ...";
-	size_t n = strlen(names), len = strlen(name);
-
-	for (const char *p = names; (p = strstr(p, name)); p += len) {
-		if ((p == names || p[-1] == ' ') && (!p[len] || p[len] == ' '))
-			return;
-	}
-	if (strstr(names, more))
-		return;
-	if (n + 1 + len + sizeof(more) > CPU_NAMES_MAX)
-		memcpy(names + n, more, sizeof(more));
-	else
-		(void)snprintf(names + n, CPU_NAMES_MAX - n, "%s%s", n ? " " : "", name);
-}
-
 /* True: `with` has a feature that `without` has not, and that matters. */
 static bool name_difference(const struct cpu_comparison *c, const struct cpu_features *with,
 			    const struct cpu_features *without, char names[static CPU_NAMES_MAX])
@@ -181,7 +158,7 @@ static bool name_difference(const struct cpu_comparison *c, const struct cpu_fea
 		if (!matters || !has(with, x) || has(without, x))
 			continue;
 		if (x->word == REGISTERS || !c->is_unused || !c->is_unused(c->arg, x->name))
-			add_name(names, x->name);
+			cpu_names_add(names, x->name);
 	}
 	return names[0];
 }
@@ -212,17 +189,19 @@ enum cpu_fit cpu_features_compare(const struct cpu_comparison *c, char ret_names
 	ret_names[0] = '\0';
 	if (!c->home->n)
 		return CPU_FITS;
-	if (!cpu_features_suffice(c->host) || !cpu_features_suffice(c->home))
+	if (cpu_features_kind(c->host) != cpu_features_kind(c->home))
+		return CPU_FOREIGN;
+	if (cpu_features_lack(c->host) || cpu_features_lack(c->home))
 		return CPU_UNFIT;
 	if (name_difference(c, c->home, c->host, ret_names))
 		return CPU_LACKS;
 	if (lacks_registers(c->host, c->home)) {
-		add_name(ret_names, "registers");
+		cpu_names_add(ret_names, "registers");
 		return CPU_LACKS;
 	}
 	for (const struct feature *x = features; x < features + ARRAY_SIZE(features); x++) {
 		if (x->word == REGISTERS && (overflow >> x->bit & 1))
-			add_name(ret_names, x->name);
+			cpu_names_add(ret_names, x->name);
 	}
 	if (overflow)
 		return CPU_SAVES_MORE;

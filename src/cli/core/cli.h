@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLI_CLI_H
 #define GODWIT_CLI_CLI_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include "base/err.h"

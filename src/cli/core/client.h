@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLI_CLIENT_H
 #define GODWIT_CLI_CLIENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <jansson.h>
 #include "base/buf.h"

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "base/text.h"
 #include "out.h"
+#include "machine.h"
 
 #define STANDARD_SPEED 10000
 
@@ -146,6 +147,13 @@ const char *out_duration(char *buf, size_t cap, double us)
 double out_wanting(const json_t *node)
 {
 	return out_num(node, "load") * out_num(node, "cpus") * out_num(node, "speed") / STANDARD_SPEED;
+}
+
+bool out_is_foreign(const json_t *node)
+{
+	const char *kind = json_string_value(json_object_get(node, "kind"));
+
+	return kind && strcmp(kind, machine_kind_name(MACHINE_KIND)) != 0;
 }
 
 bool out_colour(FILE *f)

@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLI_OUT_H
 #define GODWIT_CLI_OUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -42,6 +41,7 @@ const char *out_duration(char *buf, size_t cap, double us);
 /* Of a node as the daemon describes it: how many programs have or want a processor there, as uptime(1) counts them. Its
  * "load" is that for each standard processor. */
 double out_wanting(const json_t *node);
+bool out_is_foreign(const json_t *node); /* another kind of machine than this one */
 
 bool out_colour(FILE *f);
 /* Terminal width of f, else COLUMNS, which watch(1) sets; else 0. */

@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLI_TRACE_WATCH_H
 #define GODWIT_CLI_TRACE_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <jansson.h>
 #include "client.h"

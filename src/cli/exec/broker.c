@@ -48,7 +48,7 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 	env[n] = NULL;
 }
 
-_Noreturn static void become_broker(const char *path, const char *control, int listening)
+[[noreturn]] static void become_broker(const char *path, const char *control, int listening)
 {
 	char *env[ENV_MAX], text[4096], name[] = "godwit-execd", *argv[] = {name, NULL};
 	sigset_t none;

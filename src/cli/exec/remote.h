@@ -5,7 +5,6 @@
 #ifndef GODWIT_CLI_EXEC_REMOTE_H
 #define GODWIT_CLI_EXEC_REMOTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include <termios.h>

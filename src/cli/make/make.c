@@ -94,7 +94,7 @@ static void look_first(struct build *b)
 
 /* ---- make -------------------------------------------------------------------------------------------------------- */
 
-_Noreturn static void become_tool(const struct build *b, char **argv, pid_t parent, const sigset_t *mask)
+[[noreturn]] static void become_tool(const struct build *b, char **argv, pid_t parent, const sigset_t *mask)
 {
 	int null;
 

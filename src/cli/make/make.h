@@ -5,7 +5,6 @@
 #ifndef GODWIT_CLI_MAKE_H
 #define GODWIT_CLI_MAKE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <jansson.h>

@@ -97,7 +97,7 @@ static void look(struct make_node *n, uint64_t since, uint64_t now)
 
 static bool takes_commands(const json_t *node)
 {
-	return !strcmp(out_str(node, "state"), "up") && !out_bool(node, "blocked") &&
+	return !strcmp(out_str(node, "state"), "up") && !out_bool(node, "blocked") && !out_is_foreign(node) &&
 	       !json_is_false(json_object_get(node, "reachable"));
 }
 

@@ -36,7 +36,7 @@
 /* From the loss of a link to when the executor must have noticed, too, and have ended the command. */
 #define LOST_NS (EXEC_SILENT_NS + EXEC_GRACE_NS + NSEC_PER_SEC)
 
-_Noreturn static void run_here(const struct recipe *r)
+[[noreturn]] static void run_here(const struct recipe *r)
 {
 	(void)prctl(PR_SET_PDEATHSIG, 0);
 	if (r->sync)
@@ -343,7 +343,7 @@ static bool ask_place(struct recipe *r, const char *at)
 }
 
 /* What is not done on another node, unless this one executes nothing. */
-_Noreturn static void compile_here(const struct cli *cx, const struct recipe *r)
+[[noreturn]] static void compile_here(const struct cli *cx, const struct recipe *r)
 {
 	struct err e = {0};
 	bool may = exec_may_here(cx->at, &e) == 0;

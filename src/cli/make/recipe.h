@@ -5,7 +5,6 @@
 #ifndef GODWIT_CLI_RECIPE_H
 #define GODWIT_CLI_RECIPE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "cli/exec/remote.h"
 #include "exec/make.h"

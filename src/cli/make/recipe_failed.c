@@ -156,7 +156,7 @@ static void read_complaints(const char *said, struct recipe_names *to, struct re
 struct recipe_names recipe_names(char **argv, const char *said)
 {
 	/* where compilers and linkers look without being told */
-	static const char *const searched[] = {SYSTEM_TREES, "/usr/include/x86_64-linux-gnu", SYSTEM_LIBRARY_DIRS};
+	static const char *const searched[] = {SYSTEM_TREES, "/usr/include/" MACHINE_TRIPLET, SYSTEM_LIBRARY_DIRS};
 	_cleanup_(recipe_names_release) struct recipe_names of_command = {.n = 0}, dirs = {.n = 0};
 	struct recipe_names all = {.n = 0};
 	struct named next = {.argv = argv};

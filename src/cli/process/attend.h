@@ -8,7 +8,6 @@
 #define GODWIT_CLI_ATTEND_H
 
 #include <signal.h>
-#include <stdbool.h>
 #include <sys/types.h>
 #include "base/cleanup.h"
 

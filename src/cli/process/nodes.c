@@ -47,9 +47,10 @@ static void add_row(struct out_table *t, const json_t *n)
 	const char *word = out_str(n, "state");
 	bool lost = !strcmp(word, "unreachable") || !strcmp(word, "dead"); /* what it gave and took last says nothing */
 
-	(void)snprintf(state, sizeof(state), "%s%s%s",
+	(void)snprintf(state, sizeof(state), "%s%s%s%s%s",
 		       json_is_false(json_object_get(n, "reachable")) ? "sends only" : word,
-		       !lost && out_bool(n, "stay") ? ",stay" : "", !lost && out_bool(n, "blocked") ? ",blocked" : "");
+		       !lost && out_bool(n, "stay") ? ",stay" : "", !lost && out_bool(n, "blocked") ? ",blocked" : "",
+		       out_is_foreign(n) ? "," : "", out_is_foreign(n) ? out_str(n, "kind") : "");
 	(void)snprintf(cpus, sizeof(cpus), "%.4g", out_num(n, "cpus"));
 	(void)snprintf(speed, sizeof(speed), "%.0f", out_num(n, "speed"));
 	(void)snprintf(load, sizeof(load), "%.2f", out_wanting(n));

@@ -6,7 +6,6 @@
 #ifndef GODWIT_CLI_VARIABLES_H
 #define GODWIT_CLI_VARIABLES_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include "base/err.h"
 

@@ -6,8 +6,6 @@
 #ifndef GODWIT_CLI_WRITERS_H
 #define GODWIT_CLI_WRITERS_H
 
-#include <stdbool.h>
-
 struct writers;
 
 /* Watches the regular file from now on. The descriptor stays the caller's, and open. NULL: that cannot be done. */

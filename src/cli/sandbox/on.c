@@ -79,8 +79,8 @@ static void add_to_path(void)
 }
 
 /* In the child, which is in the node's pid namespace by birth. */
-__attribute__((noreturn)) static void become_command(const struct sandbox *s, const struct sandbox_node *node,
-						     int pidfd, const struct user *u, char **argv)
+[[noreturn]] static void become_command(const struct sandbox *s, const struct sandbox_node *node, int pidfd,
+					const struct user *u, char **argv)
 {
 	char cwd[PATH_MAX] = "/";
 	struct cgroups cg;

@@ -8,7 +8,6 @@
 #define GODWIT_CLI_TOP_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <wchar.h>

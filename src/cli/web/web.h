@@ -7,7 +7,6 @@
 #ifndef GODWIT_CLI_WEB_H
 #define GODWIT_CLI_WEB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

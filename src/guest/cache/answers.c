@@ -41,7 +41,7 @@ struct entry {
 	struct stamp stamp; /* of a question; the others are stable */
 	int64_t ret;
 	size_t bytes;
-	_Alignas(struct stat) uint8_t data[DATA_MOST]; /* of a call, the segments of its REPLY */
+	alignas(struct stat) uint8_t data[DATA_MOST]; /* of a call, the segments of its REPLY */
 };
 
 struct answers {

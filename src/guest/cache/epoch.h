@@ -9,7 +9,6 @@
 #ifndef GODWIT_GUEST_CACHE_EPOCH_H
 #define GODWIT_GUEST_CACHE_EPOCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum epoch_event {

@@ -21,7 +21,7 @@
 #include "base/page_abilities.h"
 #include "image/build.h"
 #include "image/capture.h"
-#include "image/x86_64/sigframe.h"
+#include "image/sigframe.h"
 #include "link/link.h"
 #include "syscalls/syscalls.h"
 #include "wire/hello.h"
@@ -147,8 +147,8 @@ static inline enum sysc_meaning call_is(const struct seccomp_notif *req)
 /* main.c */
 int agent_begin(struct agent *a) _must_check_; /* signals and deadlines, in a new loop */
 /* Leaves all functions that were entered, for the outermost one, which runs a->loop. */
-void agent_unwind(void) __attribute__((noreturn));
+[[noreturn]] void agent_unwind(void);
 /* orders.c: tells godwitd and the log, and ends; so does the guest. */
-void agent_end(struct agent *a, int status, const char *fmt, ...) _printf_(3, 4) __attribute__((noreturn));
+[[noreturn]] void agent_end(struct agent *a, int status, const char *fmt, ...) _printf_(3, 4);
 
 #endif

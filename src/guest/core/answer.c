@@ -100,11 +100,11 @@ int answer_later(struct guest_thread *g, enum call_phase phase, const struct sec
  * does. An answer can only be lost if the thread was interrupted before it, for the kernel looks for the answer first
  * (kernel/sched/completion.c, do_wait_for_common()). And a thread with an interrupt to come stops on its way out of the
  * call, before another instruction of its own. So if it was asked to stop when it was answered, its next stop is at the
- * end of that call, and ERESTARTSYS there is the lost answer. What freezes a task without a stop, as a suspend does, is
- * not seen here (docs/guarantees.md). */
+ * end of that call, and a restart code there is our answer, or stands for the lost one. What freezes a task without a
+ * stop, as a suspend does, is not seen here (docs/guarantees.md). */
 int agent_answer_again(struct guest_thread *g)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	if (!g->answer.kept)
@@ -113,13 +113,13 @@ int agent_answer_again(struct guest_thread *g)
 	if (g->t.stop == TRACEE_ENDED)
 		return 0;
 	r = tracee_get_regs(&g->t, &regs);
-	if (r < 0 || (int64_t)REG_RESULT(&regs) != -ERESTARTSYS_)
+	if (r < 0 || (int64_t)REG_CALL(&regs) < 0 || !image_is_restart((int64_t)REG_RESULT(&regs)))
 		return r;
 	REG_RESULT(&regs) = (uint64_t)g->answer.ret;
 	return tracee_set_regs(&g->t, &regs);
 }
 
-/* The thread is to stop before the call: it will find the code in rax, and home makes the call again. */
+/* The thread is to stop before the call: it will find the code as its result, and home makes the call again. */
 int agent_take_back(struct guest_thread *g, uint64_t id)
 {
 	int r = g->t.stop == TRACEE_RUNNING ? tracee_interrupt(&g->t) : 0;

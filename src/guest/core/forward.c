@@ -13,7 +13,6 @@
 #include "link.h"
 
 #include <inttypes.h>
-#include <linux/audit.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -124,7 +123,7 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 
 bool agent_is_compat(const struct seccomp_notif *req)
 {
-	return req->data.arch != AUDIT_ARCH_X86_64;
+	return req->data.arch != MACHINE_AUDIT_ARCH;
 }
 
 void agent_note_lease(struct agent *a)

@@ -215,8 +215,8 @@ bool agent_mem_writable(void *ctx, uint64_t addr, size_t n)
 	return r == 0 || (r == -ENOTTY && seems_writable(a, addr, n)) || allows_access(a, addr, n, PROT_WRITE);
 }
 
-/* The kernel's way from one process to another knows neither a stack that is yet to grow, nor that x86 can read what
- * may only be written or executed. So where it refuses, the mappings decide. */
+/* The kernel's way from one process to another knows neither a stack that is yet to grow, nor that a processor can read
+ * what may only be written or executed. So where it refuses, the mappings decide. */
 int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 {
 	struct agent *a = ctx;
@@ -225,8 +225,7 @@ int agent_mem_read(void *ctx, uint64_t addr, void *p, size_t n)
 		return -EFAULT;
 	if (tracee_read_allowed(main_tracee(a), addr, p, n) == 0)
 		return 0;
-	return allows_access(a, addr, n, PROT_READ | PROT_WRITE | PROT_EXEC) ? tracee_read(main_tracee(a), addr, p, n)
-									     : -EFAULT;
+	return allows_access(a, addr, n, MACHINE_READABLE) ? tracee_read(main_tracee(a), addr, p, n) : -EFAULT;
 }
 
 static struct {

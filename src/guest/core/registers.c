@@ -10,8 +10,8 @@
 #include "guest/stub/detours.h"
 #include "threads.h"
 
-#include "image/x86_64/trap.h"
-#include "image/x86_64/vdso.h"
+#include "image/trap.h"
+#include "image/vdso.h"
 
 int64_t agent_native_code(int64_t code)
 {
@@ -20,7 +20,7 @@ int64_t agent_native_code(int64_t code)
 
 /* Is the thread about to make the call again that it was in when it came? Of a native one, which may have been made by
  * now, only that it is about to make the same. */
-static bool still_inside(const struct guest_thread *g, const struct user_regs_struct *regs)
+static bool still_inside(const struct guest_thread *g, const struct regs *regs)
 {
 	if (REG_IP(regs) != g->reissue.ip || REG_CALL(regs) != REG_NO_CALL)
 		return false;
@@ -31,7 +31,7 @@ static bool still_inside(const struct guest_thread *g, const struct user_regs_st
 }
 
 /* Any other call has a restart code only because it was interrupted on its way to us. */
-static bool waits_here(const struct user_regs_struct *regs)
+static bool waits_here(const struct regs *regs)
 {
 	const uint64_t args[6] = REG_ARGS(regs);
 
@@ -39,7 +39,7 @@ static bool waits_here(const struct user_regs_struct *regs)
 }
 
 /* By our interrupt, in a call that the host's kernel makes. */
-static bool is_cut_short(const struct user_regs_struct *regs)
+static bool is_cut_short(const struct regs *regs)
 {
 	const uint64_t args[6] = REG_ARGS(regs);
 	unsigned nr = (unsigned)REG_CALL(regs);
@@ -48,13 +48,11 @@ static bool is_cut_short(const struct user_regs_struct *regs)
 }
 
 /* What the kernel would have done with the interrupted call, as home must see it. */
-static void settle_registers(struct guest_thread *g, struct user_regs_struct *regs)
+static void settle_registers(struct guest_thread *g, struct regs *regs)
 {
 	if (still_inside(g, regs)) {
 		/* It has not even made the interrupted call again: it still is inside of it. */
-		REG_IP(regs) += SYSCALL_SIZE;
-		REG_CALL(regs) = g->reissue.nr;
-		REG_RESULT(regs) = (uint64_t)g->reissue.code;
+		regs_enter_call(regs, g->reissue.nr, g->reissue.code);
 		return;
 	}
 	if ((g->a->freeze || g->a->maker) && is_cut_short(regs)) {
@@ -71,47 +69,8 @@ static void settle_registers(struct guest_thread *g, struct user_regs_struct *re
 							       : -ERESTARTNOINTR_);
 }
 
-/* Where a register points to that is ours: the stub or a patched entry. */
-static int place_of(struct agent *a, uint64_t rip, enum vdso_place *ret, uint64_t *ret_entry)
-{
-	uint8_t around[2 * VDSO_ENTRY_SIZE - 1];
-	int r;
-
-	*ret = vdso_stub_place(&a->b.copy, rip, ret_entry);
-	if (*ret != VDSO_OUTSIDE || rip - a->b.head.vdso_start >= a->b.head.vdso_end - a->b.head.vdso_start)
-		return 0;
-	r = tracee_read(main_tracee(a), rip - 7, around, sizeof(around));
-	if (r == 0)
-		*ret = vdso_place(around, rip, ret_entry); /* outside: the ELF header is read as data, never run */
-	return r;
-}
-
-/* At home the vdso is the kernel's own again: registers that point into our copy are brought out of it. */
-static int leave_vdso(struct guest_thread *g, struct user_regs_struct *regs)
-{
-	struct agent *a = g->a;
-	enum vdso_place place;
-	uint64_t entry;
-	int r = place_of(a, REG_IP(regs), &place, &entry);
-
-	if (r < 0 || place == VDSO_OUTSIDE)
-		return r;
-	if (place == VDSO_RESTART) {
-		REG_IP(regs) = entry;
-		return 0;
-	}
-	if ((int64_t)REG_CALL(regs) >= 0 && image_is_restart((int64_t)REG_RESULT(regs))) {
-		REG_CALL(regs) = REG_NO_CALL;
-		REG_IP(regs) = entry;
-		return 0;
-	}
-	r = tracee_read(main_tracee(a), REG_SP(regs), &REG_IP(regs), sizeof(REG_IP(regs)));
-	REG_SP(regs) += 8;
-	return r;
-}
-
 /* A trap leaves the thread behind its instruction, which has to raise it again. */
-static void undo_trap(const struct guest_thread *g, struct user_regs_struct *regs)
+static void undo_trap(const struct guest_thread *g, struct regs *regs)
 {
 	const struct trap_code code = {cpu_fault_code_at, g->a, REG_IP(regs)};
 
@@ -119,12 +78,12 @@ static void undo_trap(const struct guest_thread *g, struct user_regs_struct *reg
 		REG_IP(regs) -= trap_size_behind(&g->t.info, REG_FLAGS(regs), &code);
 }
 
-int registers_for_home(struct guest_thread *g, struct user_regs_struct *regs)
+int registers_for_home(struct guest_thread *g, struct regs *regs)
 {
 	settle_registers(g, regs);
 	undo_trap(g, regs);
 	detours_hide(g->a, regs);
-	return leave_vdso(g, regs);
+	return vdso_leave(&g->a->b.copy, g->a->b.head.vdso_end, main_tracee(g->a), regs);
 }
 
 static void fetch_section(struct agent *a, const struct cpu_rseq *rseq)
@@ -143,7 +102,7 @@ void registers_fetch_section(struct guest_thread *g)
 		fetch_section(g->a, &rseq);
 }
 
-int registers_abort_section(struct guest_thread *g, struct user_regs_struct *regs)
+int registers_abort_section(struct guest_thread *g, struct regs *regs)
 {
 	struct cpu_rseq rseq;
 	int r = cpu_get_rseq(&g->t, &rseq);
@@ -165,7 +124,7 @@ void registers_forget_section(struct guest_thread *g)
 		(void)!tracee_write(&g->t, rseq.ptr + 8, (const uint64_t[]){0}, sizeof(section));
 }
 
-int agent_interrupted(struct guest_thread *g, struct user_regs_struct *ret, int64_t *code)
+int agent_interrupted(struct guest_thread *g, struct regs *ret, int64_t *code)
 {
 	int64_t native;
 	bool host;

@@ -3,7 +3,6 @@
 #ifndef GODWIT_GUEST_SPINS_H
 #define GODWIT_GUEST_SPINS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct guest_thread;

@@ -87,7 +87,7 @@ static void keep_input(struct agent *a, const struct seccomp_notif *req)
 void stats_begin(struct agent *a, const struct seccomp_notif *req)
 {
 	keep_input(a, req);
-	a->served->call = (__typeof__(a->served->call)){.req = req, .by = SERVED_KEPT};
+	a->served->call = (typeof(a->served->call)){.req = req, .by = SERVED_KEPT};
 	if (loans_have_direct(a) && !a->served->io_known)
 		a->served->io_known = proc_read_io(main_tracee(a)->pid, &a->served->io) == 0;
 }

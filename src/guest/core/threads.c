@@ -130,7 +130,7 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 
 	if (call_is(req) == SYSC_IS_CLONE) {
 		c.flags = req->data.args[0];
-		c.child_tid = req->data.args[3];
+		c.child_tid = req->data.args[CLONE_ARG_CHILD_TID];
 	} else if (size < CLONE_ARGS_SIZE_VER0 || size > IMAGE_PAGE ||
 		   agent_mem_read(g->a, req->data.args[0], &c, size < sizeof(c) ? size : sizeof(c)) < 0 ||
 		   c.exit_signal || c.set_tid_size) {

@@ -6,7 +6,7 @@
 #include "agent.h"
 #include "guest/task/fork.h"
 
-#include "image/x86_64/access.h"
+#include "image/access.h"
 
 /* What a thread is at, besides its calls: threads.c */
 enum thread_phase {
@@ -83,7 +83,7 @@ struct guest_trap {
 /* A wait that the kernel here makes with a point in time of ours; time/futex_realtime.c. */
 struct guest_until {
 	bool active;
-	struct user_regs_struct regs; /* as the guest made the call */
+	struct regs regs; /* as the guest made the call */
 	clockid_t clock; /* the guest's */
 	int64_t at; /* by that clock */
 	int64_t ahead; /* of that clock against the one that it is made by, when it began */

@@ -3,7 +3,6 @@
 #ifndef GODWIT_GUEST_BLOCKS_H
 #define GODWIT_GUEST_BLOCKS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

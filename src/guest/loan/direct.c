@@ -27,6 +27,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +38,6 @@
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "image/x86_64/direct.h"
 
 #define LOOK_NS NSEC_PER_SEC /* home waits for two seconds beyond the term */
 #define LOOK_TEMPORARY_NS (100 * NSEC_PER_MSEC) /* in so long a guest writes less than DIRECT_ROOM */
@@ -60,7 +60,7 @@ bool loans_have_direct(const struct agent *a)
 void loans_memory_arrived(struct agent *a)
 {
 	if (a->loans->direct && a->clock->page->direct == DIRECT_GATE_ARRIVING)
-		__atomic_store_n(&a->clock->page->direct, DIRECT_GATE_OPEN, __ATOMIC_SEQ_CST);
+		atomic_store_explicit(&a->clock->page->direct, DIRECT_GATE_OPEN, memory_order_seq_cst);
 }
 
 void direct_set_gate(struct agent *a)
@@ -70,7 +70,7 @@ void direct_set_gate(struct agent *a)
 
 	if (!direct_count(a) || all->stale_n || all->closing || all->barred)
 		gate = DIRECT_GATE_CLOSED;
-	__atomic_store_n(&a->clock->page->direct, gate, __ATOMIC_SEQ_CST);
+	atomic_store_explicit(&a->clock->page->direct, gate, memory_order_seq_cst);
 }
 
 /* No thread is interrupted for this: node/host/direct.c has the reason. */
@@ -243,7 +243,7 @@ static int flush_file(const struct direct_file *f)
 }
 
 /* As if this node had died: nobody can tell which of the bytes are still right. */
-static void lose_content(struct agent *a, int error) __attribute__((noreturn));
+[[noreturn]] static void lose_content(struct agent *a, int error);
 static void lose_content(struct agent *a, int error)
 {
 	if (wire_guest_died_encode(&(struct wire_guest_died){.status = error}, link_out(a->link)) == 0)

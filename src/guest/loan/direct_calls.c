@@ -30,7 +30,13 @@
 
 static bool is_of_stub(unsigned nr, const uint64_t args[6])
 {
-	return (nr < 32 && (SYSC_DIRECT_CALLS >> nr & 1)) || sysc_is(nr, args) == SYSC_IS_ISATTY;
+	static const unsigned calls[] = {SYSC_DIRECT_CALLS};
+
+	for (size_t i = 0; i < ARRAY_SIZE(calls); i++) {
+		if (calls[i] == nr)
+			return true;
+	}
+	return sysc_is(nr, args) == SYSC_IS_ISATTY;
 }
 
 /* Calls on a direct file that the host's kernel makes, besides those of the stub. */

@@ -14,8 +14,7 @@
 #include "guest/time/clock.h"
 
 #include <errno.h>
-
-#include "image/x86_64/direct.h"
+#include <stdatomic.h>
 
 static const struct kind {
 	/* LOAN_GRANT; NULL: its first data bring it. Returns LOAN_USED, why it goes back at once, or -errno. */
@@ -191,13 +190,13 @@ int loans_event(struct agent *a, enum loans_event event)
 	switch (event) {
 	case LOANS_HEARD:
 		lent_before_message(a);
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case LOANS_CALL:
 		scans_close_window(a);
 		return 0;
 	case LOANS_STOP:
 		direct_stopped(a);
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case LOANS_SPEAK:
 		return writes_flush(a);
 	case LOANS_PING:
@@ -211,7 +210,7 @@ int loans_event(struct agent *a, enum loans_event event)
 		return r < 0 ? r : 0;
 	case LOANS_FORK:
 		if (a->clock->page)
-			a->clock->page->direct = DIRECT_GATE_CLOSED;
+			atomic_store_explicit(&a->clock->page->direct, DIRECT_GATE_CLOSED, memory_order_release);
 		return 0;
 	case LOANS_FREEZE: /* home waits for these before it stops the deputy */
 		watches_forget(a->loans->channels);

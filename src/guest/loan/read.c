@@ -14,6 +14,7 @@
 #include "guest/core/affinity.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
@@ -409,7 +410,7 @@ int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct g
 		return 0;
 	}
 	/* How far behind its end a file may be read is the file system's. */
-	if (__builtin_add_overflow(to, base, &to) || to < 0 || (uint64_t)to > f->size)
+	if (ckd_add(&to, to, base) || to < 0 || (uint64_t)to > f->size)
 		return 0;
 	f->position = (uint64_t)to;
 	return reads_answer(g->a, req, f, f->position, to);

@@ -3,7 +3,6 @@
 #ifndef GODWIT_GUEST_ALLOCATIONS_H
 #define GODWIT_GUEST_ALLOCATIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -246,7 +246,7 @@ static int map_here(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 	const struct agent_call *c = &g->call;
-	struct user_regs_struct regs;
+	struct regs regs;
 	int error = 0, r = agent_take_out(g, g->call.id);
 
 	if (r == 0)
@@ -268,12 +268,10 @@ static int map_here(struct guest_thread *g)
 		r = missing_cut(&a->b.brought, c->args[0], c->args[0] + c->args[1]);
 	if (r < 0)
 		return r;
-	REG_RESULT(&regs) = c->args[0];
-	if (error < 0) { /* the call is made again: here, if another thread took the place meanwhile; else at home */
-		REG_NEXT(&regs) = REG_CALL(&regs);
-		REG_IP(&regs) -= SYSCALL_SIZE;
-	}
-	REG_CALL(&regs) = REG_NO_CALL;
+	if (error < 0) /* the call is made again: here, if another thread took the place meanwhile; else at home */
+		regs_repeat_call(&regs);
+	else
+		regs_end_call(&regs, (int64_t)c->args[0]);
 	r = tracee_set_regs(&g->t, &regs);
 	if (r == 0 && error < 0 && error != -EEXIST)
 		r = agent_bring_home(a, g, REASON_CALL_HOME, SYS_mmap, sysc_name(SYS_mmap));

@@ -2,7 +2,7 @@
 /*
  * A shared object that has stayed at home, such as a named semaphore, is memory that the guest may not touch. Each
  * instruction that tries is made at home (src/home/memory/shared_objects.c), and so is each wait and wake: dispatch.c.
- * An instruction that image/x86_64/access.c does not know brings the guest home, as does a call with a buffer there.
+ * An instruction that instruction.h does not know brings the guest home, as does a call with a buffer there.
  * Home's answers bring the words of some semaphores, and one of them serves the loads that follow at once
  * (cache/epoch.h). Promise: such an instruction is made once, and behind all that the guest has written. Must not: let
  * a thread go on, begin a handler or give its image while home's answer is due.
@@ -13,6 +13,7 @@
  */
 #include "shared_objects.h"
 #include "exclusive_shm.h"
+#include "instruction.h"
 #include "guest/core/forward.h"
 #include "guest/loan/loans.h"
 #include "guest/time/clock.h"
@@ -27,7 +28,6 @@
 #include <limits.h>
 #include <linux/futex.h>
 #include <stdlib.h>
-#include <sys/ptrace.h>
 #include <sys/syscall.h>
 
 #include "base/clock.h"
@@ -146,47 +146,6 @@ static bool home_can_make(struct guest_thread *g)
 	       (x->op == ACCESS_LOAD || !uses_robust_mutex(g));
 }
 
-static bool decode_fault(struct guest_thread *g)
-{
-	uint8_t code[ACCESS_CODE_BYTES];
-	struct user_fpregs_struct vectors;
-	struct user_regs_struct regs;
-
-	if (tracee_get_regs(&g->t, &regs) < 0 || agent_mem_read(g->a, REG_IP(&regs), code, sizeof(code)) < 0 ||
-	    !access_decode(code, &regs, &g->access) || !home_can_make(g))
-		return false;
-	if (g->access.vector < 0 || g->access.op == ACCESS_LOAD)
-		return true;
-	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
-		return false;
-	access_take_vector(&g->access, &vectors);
-	return true;
-}
-
-static int load_vector(struct guest_thread *g, uint64_t old)
-{
-	struct user_fpregs_struct vectors;
-
-	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
-		return -errno;
-	access_load_vector(&g->access, old, &vectors);
-	return ptrace(PTRACE_SETFPREGS, g->t.pid, NULL, &vectors) < 0 ? -errno : 0;
-}
-
-static int complete_access(struct guest_thread *g, uint64_t old)
-{
-	struct user_regs_struct regs;
-	int r = tracee_get_regs(&g->t, &regs);
-
-	if (r == 0 && g->access.vector >= 0 && g->access.op == ACCESS_LOAD)
-		r = load_vector(g, old);
-	if (r == 0) {
-		access_complete(&g->access, old, &regs);
-		r = tracee_set_regs(&g->t, &regs);
-	}
-	return r == -ESRCH ? 0 : r; /* its end follows */
-}
-
 /* The fault is over, or comes again. */
 static void go_on(struct guest_thread *g)
 {
@@ -238,11 +197,11 @@ static int make_access(struct guest_thread *g)
 
 	if (r < 0)
 		return r;
-	if (a->home_asked || g->swaps_lost >= LOST_MOST || !decode_fault(g))
+	if (a->home_asked || g->swaps_lost >= LOST_MOST || !instruction_decode(g) || !home_can_make(g))
 		return leave_to_home(g);
 	if (load_here(a, &g->access, &word)) {
 		go_on(g);
-		return complete_access(g, word);
+		return instruction_complete(g, word);
 	}
 	r = settle(a);
 	return r < 0 ? r : r > 0 ? leave_to_home(g) : ask_home(g);
@@ -274,7 +233,7 @@ int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 	if (m.made && g->access.op == ACCESS_SWAP)
 		g->swaps_lost = access_has_failed(&g->access, m.old) ? g->swaps_lost + 1 : 0;
 	go_on(g);
-	r = m.made ? complete_access(g, m.old) : 0;
+	r = m.made ? instruction_complete(g, m.old) : 0;
 	return r < 0 ? r : loans_event(a, LOANS_SIGNAL);
 }
 

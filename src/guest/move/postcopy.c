@@ -126,7 +126,7 @@ int postcopy_prepare(struct agent *a, struct err *e)
 	return 0;
 }
 
-static void out_of_memory(struct agent *a) __attribute__((noreturn));
+[[noreturn]] static void out_of_memory(struct agent *a);
 static void out_of_memory(struct agent *a)
 {
 	agent_end(a, 1, "out of memory");
@@ -626,7 +626,7 @@ bool postcopy_hold(struct agent *a)
 		return false;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct tracee *t = &a->threads[i]->t;
-		struct user_regs_struct regs;
+		struct regs regs;
 		struct cpu_rseq rseq = {0};
 
 		if (tracee_get_regs(t, &regs) < 0 || cpu_get_rseq(t, &rseq) < 0)

@@ -49,7 +49,7 @@
 #define LAST_PID "/proc/sys/kernel/ns_last_pid"
 
 /* Pid 1 of the namespace: when it ends, the kernel kills all that is left in there. */
-static void init_main(int agent) __attribute__((noreturn));
+[[noreturn]] static void init_main(int agent);
 static void init_main(int agent)
 {
 	int last_pid = open(LAST_PID, O_WRONLY | O_CLOEXEC);

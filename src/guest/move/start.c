@@ -18,6 +18,7 @@
 #include "guest/task/cpu_hiding.h"
 #include "guest/task/family.h"
 #include "guest/core/registers.h"
+#include "guest/stub/detours.h"
 
 #include <errno.h>
 #include <linux/filter.h>
@@ -29,7 +30,6 @@
 #include <sys/syscall.h>
 
 #include "base/prompt.h"
-#include "image/x86_64/direct.h"
 
 #define OWN_STACK (8U << 20)
 #define FILTER_FLAG_WAIT_KILLABLE_RECV_ (1UL << 5) /* 5.19 */
@@ -107,7 +107,7 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 	struct sysc_range kept[2] = {a->kept[0], a->kept[1]};
 	struct sysc_fence f = {.own_ip = own ? own + SYSCALL_SIZE : 0, /* a call returns behind its instruction */
 			       .own_word = a->family->word,
-			       .direct_ip = own ? a->b.copy.stub + DIRECT_STUB_AT + direct_stub_marks.made : 0,
+			       .direct_ip = own ? detours_direct_ip(a) : 0,
 			       .kept = kept,
 			       .nkept = a->kept_n,
 			       .objects = shared_objects_span(a),
@@ -204,7 +204,7 @@ int agent_built(struct agent *a, struct err *e)
 
 static int run_thread(struct guest_thread *g)
 {
-	struct user_regs_struct regs = g->image->regs;
+	struct regs regs = g->image->regs;
 	int r;
 
 	g->t.patience_ns = AGENT_STEP_NS;
@@ -226,8 +226,7 @@ static int run_thread(struct guest_thread *g)
 		g->reissue.args[1] = REG_ARG1(&regs);
 		g->reissue.args[2] = REG_ARG3(&regs);
 		g->reissue.nr = (unsigned)REG_CALL(&regs);
-		REG_NEXT(&regs) = REG_CALL(&regs);
-		REG_IP(&regs) -= SYSCALL_SIZE;
+		regs_repeat_call(&regs);
 		g->reissue.ip = REG_IP(&regs);
 	}
 	REG_CALL(&regs) = REG_NO_CALL;

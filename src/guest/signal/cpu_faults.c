@@ -28,16 +28,16 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
-#include "image/x86_64/trap.h"
+#include "image/trap.h"
 
 #define PROBE SIGURG
-#define SA_RESTORER_ 0x04000000U
 #define ACTION_AT 1024 /* in the builder's data, behind what else is there */
 
 int cpu_fault_prepare(struct agent *a, struct err *e)
 {
-	struct sigframe_action action = {
-	    .handler = a->b.copy.stub, .flags = SA_SIGINFO | SA_NODEFER | SA_RESTORER_, .restorer = a->b.copy.stub};
+	struct sigframe_action action = {.handler = a->b.copy.stub,
+					 .flags = SA_SIGINFO | SA_NODEFER | SIGFRAME_RESTORER,
+					 .restorer = a->b.copy.stub};
 	uint64_t at;
 	int r;
 
@@ -55,11 +55,11 @@ static struct sigframe_memory frame_memory(struct agent *a)
 }
 
 /* Of the registers only those of a restartable sequence's end may change. */
-static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, struct sigframe_trap *ret)
+static int probe_trap(struct guest_thread *g, struct regs *regs, struct sigframe_trap *ret)
 {
 	struct sigframe_memory mem = frame_memory(g->a);
 	uint8_t xstate[XSTATE_MAX];
-	struct user_regs_struct at;
+	struct regs at;
 	struct cpu_layout here;
 	ssize_t n = cpu_get_xstate(&g->t, xstate);
 	int r = n < 0 ? (int)n : registers_abort_section(g, regs), failed;
@@ -68,7 +68,7 @@ static int probe_trap(struct guest_thread *g, struct user_regs_struct *regs, str
 		return r;
 	cpu_layout_here(&here);
 	at = *regs;
-	REG_SP(&at) = g->a->b.copy.scratch + VDSO_SCRATCH_SIZE;
+	REG_SP(&at) = g->a->b.copy.scratch + TRAP_FRAME_ROOM;
 	REG_FLAGS(&at) &= ~REG_FLAG_STEP;
 	r = tracee_set_regs(&g->t, &at);
 	if (r < 0)
@@ -96,7 +96,7 @@ static bool is_ours(const struct agent *a, uint64_t addr)
 {
 	const struct image_vma *v = mapping_at(a, addr);
 
-	return addr - VSYSCALL_PAGE < IMAGE_PAGE || (v && (v->flags & (VMA_VDSO | VMA_VVAR)));
+	return trap_is_in_kernels_page(addr) || (v && (v->flags & (VMA_VDSO | VMA_VVAR)));
 }
 
 /* While another thread maps a file, its range cannot be touched for a moment. */
@@ -151,7 +151,7 @@ static int say_fault(struct guest_thread *g)
 static int examine_fault(struct guest_thread *g)
 {
 	struct tracee before = g->t;
-	struct user_regs_struct regs;
+	struct regs regs;
 	struct sigframe_trap values;
 	int r = tracee_get_regs(&g->t, &regs);
 

@@ -94,7 +94,8 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 	if (!s)
 		return -ENOMEM;
 	memcpy(s->signal.info, m.info.data, m.info.len);
-	s->signal.action = (struct sigframe_action){m.handler, m.flags, m.restorer, 0};
+	s->signal.action = (struct sigframe_action){.handler = m.handler, .flags = m.flags};
+	s->signal.back = m.restorer;
 	s->signal.stack = (struct sigframe_stack){.sp = m.alt_sp, .size = m.alt_size};
 	s->signal.mask = m.mask;
 	memcpy(&signo, m.info.data, sizeof(signo));
@@ -231,11 +232,11 @@ int signals_begin(struct guest_thread *g)
 	if (r == -ENOEXEC)
 		agent_end(g->a, 1, "guest %d uses registers that the CPU of its home lacks", g->a->home_pid);
 	if (r == 0 && g->signal == SIGNAL_RETURNS) {
-		/* The frame has all of it but the segments' bases, which stay. */
-		struct user_regs_struct now = c->regs;
+		/* The frame has all of it but the thread's pointer, which stays. */
+		struct regs now = c->regs;
 
 		c->regs = g->returns->regs;
-		regs_keep_segments(&c->regs, &now);
+		regs_keep_own(&c->regs, &now);
 		memset(c->xstate, 0, sizeof(c->xstate));
 		memcpy(c->xstate, g->returns->xstate, g->returns->xstate_len);
 		code = 0;

@@ -25,6 +25,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -186,14 +187,14 @@ static int map_in_guest(struct guest_thread *g)
 	if (r < 0 || v < 0)
 		return r;
 	a->windows->state = WINDOWS_MAPPED;
-	a->clock->page->windows = GUEST_AT;
+	atomic_store_explicit(&a->clock->page->windows, GUEST_AT, memory_order_release);
 	return 0;
 }
 
 /* Afterwards the thread stands before its own call. */
 static int map_before_call(struct guest_thread *g, uint64_t id)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = agent_take_out(g, id);
 
 	if (r < 0 || (r = tracee_get_regs(&g->t, &regs)) < 0)
@@ -201,9 +202,7 @@ static int map_before_call(struct guest_thread *g, uint64_t id)
 	g->t.syscall_ip = agent_own_call(g->a);
 	r = map_in_guest(g);
 	g->t.syscall_ip = 0;
-	REG_NEXT(&regs) = REG_CALL(&regs);
-	REG_IP(&regs) -= SYSCALL_SIZE;
-	REG_CALL(&regs) = REG_NO_CALL;
+	regs_repeat_call(&regs);
 	return r < 0 ? r : tracee_set_regs(&g->t, &regs);
 }
 
@@ -212,7 +211,8 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r;
 
-	if (make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !family_has_memory_alone(a) || a->birth)
+	if (!MACHINE_CODE || make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !family_has_memory_alone(a) ||
+	    a->birth)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
@@ -238,8 +238,9 @@ static void set_window(struct agent *a, unsigned i, const struct window *to)
 	struct window *w = &windows_table(a)[i];
 
 	a->windows->opened[i] = *to;
-	memcpy(w, &a->windows->opened[i], offsetof(struct window, busy));
-	__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
+	memcpy(&w->begin, &to->begin, offsetof(struct window, busy) - offsetof(struct window, begin));
+	atomic_store_explicit(&w->at, to->at, memory_order_release);
+	atomic_store_explicit(&w->busy, 0, memory_order_release);
 }
 
 /* Takes the lock of a closed window, and leads calls like this one there. */
@@ -249,7 +250,7 @@ static bool lock_closed(struct agent *a, const struct seccomp_notif *req, unsign
 
 	return w && a->windows->opened[i].at < 0 && family_has_memory_alone(a) &&
 	       detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) &&
-	       !__atomic_exchange_n(&w[i].busy, 1, __ATOMIC_ACQUIRE);
+	       !atomic_exchange_explicit(&w[i].busy, 1, memory_order_acquire);
 }
 
 static bool open_window(struct agent *a, const struct seccomp_notif *req, unsigned i, struct window to)
@@ -272,7 +273,8 @@ static int64_t believed(const struct window *was, int64_t at)
 static int64_t close_window(struct agent *a, unsigned i)
 {
 	struct window *was = &a->windows->opened[i];
-	int64_t at = believed(was, __atomic_exchange_n(&windows_table(a)[i].at, WINDOW_CLOSED, __ATOMIC_ACQ_REL));
+	int64_t at = believed(was,
+			      atomic_exchange_explicit(&windows_table(a)[i].at, WINDOW_CLOSED, memory_order_acq_rel));
 
 	was->at = WINDOW_CLOSED;
 	return at;
@@ -355,11 +357,11 @@ static bool hold_window(struct agent *a, unsigned i)
 	struct window *w = &windows_table(a)[i], *was = &a->windows->opened[i];
 	uint64_t deadline = clock_mono_ns() + HOLD_NS;
 
-	while (__atomic_exchange_n(&w->busy, 1, __ATOMIC_ACQUIRE)) {
+	while (atomic_exchange_explicit(&w->busy, 1, memory_order_acquire)) {
 		if (clock_mono_ns() > deadline)
 			return false;
 	}
-	was->at = believed(was, __atomic_load_n(&w->at, __ATOMIC_RELAXED));
+	was->at = believed(was, atomic_load_explicit(&w->at, memory_order_relaxed));
 	return true;
 }
 
@@ -476,7 +478,7 @@ void windows_forget(struct agent *a)
 	(void)munmap(a->windows->memory, SIZE);
 	*a->windows = (struct windows){.ino = a->windows->ino}; /* a child of vfork() has the mapping, too */
 	if (a->clock->page)
-		a->clock->page->windows = 0;
+		atomic_store_explicit(&a->clock->page->windows, 0, memory_order_release);
 }
 
 void windows_hide(const struct agent *a, struct image_maps *m)

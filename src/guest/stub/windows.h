@@ -5,7 +5,7 @@
 
 #include "guest/core/threads.h"
 
-#include "image/x86_64/detour.h"
+#include "image/window.h"
 
 #define RING_BYTES WINDOW_RING
 #define RINGS 64U

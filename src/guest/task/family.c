@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -34,7 +35,7 @@
 /* Calls that do not fit into a route, which holds some 270. An agent reads none while it waits for a page from home,
  * and two that waited for room would wait for each other. */
 struct family_backlog {
-	_Atomic unsigned first, end;
+	atomic_uint first, end; /* sequentially consistent, as they are also read without the lock */
 	struct seccomp_notif v[BACKLOG_MOST];
 };
 
@@ -91,7 +92,7 @@ int family_prepare(struct agent *a)
 	if (f->members == MAP_FAILED)
 		return -errno;
 	f->members[0] = (struct family_member){.agent = getpid(), .guest = main_tracee(a)->pid};
-	f->agents = (unsigned *)(f->members + FAMILY_MAX);
+	f->agents = (atomic_uint *)(f->members + FAMILY_MAX);
 	*f->agents = 1;
 	return 0;
 }
@@ -100,12 +101,12 @@ int family_prepare(struct agent *a)
 void family_grow(struct agent *a)
 {
 	a->family->several = true;
-	(void)__atomic_add_fetch(a->family->agents, 1, __ATOMIC_SEQ_CST);
+	(void)atomic_fetch_add_explicit(a->family->agents, 1, memory_order_seq_cst);
 }
 
-static pid_t load_pid(const pid_t *p)
+static pid_t load_pid(const _Atomic pid_t *p)
 {
-	return __atomic_load_n(p, __ATOMIC_ACQUIRE);
+	return atomic_load_explicit(p, memory_order_acquire);
 }
 
 /* Only while the place is ours: a new agent may have taken it already, and even have left it to another. */
@@ -113,8 +114,8 @@ void family_hand_on(struct agent *a, int slot, pid_t agent)
 {
 	pid_t us = getpid();
 
-	(void)__atomic_compare_exchange_n(&a->family->members[slot].agent, &us, agent, false, __ATOMIC_RELEASE,
-					  __ATOMIC_RELAXED);
+	(void)atomic_compare_exchange_strong_explicit(&a->family->members[slot].agent, &us, agent, memory_order_release,
+						      memory_order_relaxed);
 }
 
 void family_leave(struct agent *a)
@@ -122,7 +123,7 @@ void family_leave(struct agent *a)
 	if (!a->family->agents)
 		return;
 	family_give_back(a, (int)a->family->slot);
-	(void)__atomic_sub_fetch(a->family->agents, 1, __ATOMIC_SEQ_CST);
+	(void)atomic_fetch_sub_explicit(a->family->agents, 1, memory_order_seq_cst);
 }
 
 static pid_t process_of(pid_t tid)
@@ -211,7 +212,7 @@ int family_receive(struct agent *a, int fd, struct seccomp_notif *req)
 	if (call_is(req) == SYSC_IS_SIGACTION) /* as the kernel does; both nodes keep tables by this number */
 		req->data.args[0] = (uint32_t)req->data.args[0];
 	/* Once we are the last one, only we can make another. */
-	a->family->several = __atomic_load_n(a->family->agents, __ATOMIC_SEQ_CST) > 1;
+	a->family->several = atomic_load_explicit(a->family->agents, memory_order_seq_cst) > 1;
 	if (r <= 0 || is_ours(a, (pid_t)req->pid))
 		return r;
 	if (!a->family->routed)
@@ -291,8 +292,8 @@ int family_claim(struct agent *a)
 		if (agent && (i == (int)f->slot || kill(agent, 0) == 0 || errno != ESRCH))
 			continue;
 		slot = i;
-		f->members[i].guest = 0;
-		__atomic_store_n(&f->members[i].agent, getpid(), __ATOMIC_RELEASE);
+		atomic_store_explicit(&f->members[i].guest, 0, memory_order_relaxed);
+		atomic_store_explicit(&f->members[i].agent, getpid(), memory_order_release);
 		f->backlogs[i].first = f->backlogs[i].end;
 		while (recv(f->routes[i][0], old, sizeof(old), MSG_DONTWAIT) > 0)
 			;
@@ -305,7 +306,7 @@ int family_claim(struct agent *a)
 void family_adopt(struct agent *a, int slot, pid_t guest)
 {
 	a->family->members[slot].route = a->family->slot;
-	__atomic_store_n(&a->family->members[slot].guest, guest, __ATOMIC_RELEASE);
+	atomic_store_explicit(&a->family->members[slot].guest, guest, memory_order_release);
 }
 
 void family_give_back(struct agent *a, int slot)

@@ -10,7 +10,7 @@
 #define GODWIT_GUEST_FAMILY_H
 
 #include <linux/seccomp.h>
-#include <stdbool.h>
+#include <stdatomic.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -23,14 +23,14 @@ struct loop_watch;
 
 /* In memory that all of them share. */
 struct family_member {
-	pid_t agent; /* 0: free */
-	pid_t guest; /* its main thread, as we see it */
+	_Atomic pid_t agent; /* 0: free. This and the next are released, and acquired before `route` is read */
+	_Atomic pid_t guest; /* its main thread, as we see it */
 	unsigned route; /* by which its calls come; a young process's is its maker's */
 };
 
 struct agent_family {
 	struct family_member *members; /* [FAMILY_MAX] */
-	unsigned *agents; /* shared too: how many have begun or are about to, and have not left */
+	atomic_uint *agents; /* shared too: how many have begun or are about to, and have not left */
 	bool several; /* there are others, or were when we last looked; else the listener needs no lock */
 	unsigned slot; /* ours */
 	int lock; /* a file for locks that end with their holder */

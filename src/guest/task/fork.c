@@ -46,6 +46,7 @@
 #include <linux/sched.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -94,8 +95,8 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 		f->signal = v[0] & CSIGNAL;
 		f->stack = v[1];
 		f->parent_tid = f->pidfd_at = v[2];
-		f->child_tid = v[3];
-		f->tls = v[4];
+		f->child_tid = v[CLONE_ARG_CHILD_TID];
+		f->tls = v[CLONE_ARG_TLS];
 		break;
 	default:
 		if (v[1] < CLONE_ARGS_SIZE_VER0 || v[1] > IMAGE_PAGE ||
@@ -294,7 +295,7 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 /* A call that lasts: it waits for a word of the stub to be something else than it is. */
 static int park_child(struct agent *a, struct tracee *t)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	uint32_t word;
 	int r = tracee_mask_all(t);
 
@@ -304,13 +305,7 @@ static int park_child(struct agent *a, struct tracee *t)
 		r = tracee_read(t, a->b.copy.stub, &word, sizeof(word));
 	if (r < 0)
 		return r;
-	REG_IP(&regs) = agent_own_call(a);
-	REG_NEXT(&regs) = SYS_futex;
-	REG_CALL(&regs) = REG_NO_CALL;
-	REG_ARG0(&regs) = a->b.copy.stub;
-	REG_ARG1(&regs) = FUTEX_WAIT;
-	REG_ARG2(&regs) = word;
-	REG_ARG3(&regs) = 0;
+	regs_set_call(&regs, agent_own_call(a), SYS_futex, (const uint64_t[6]){a->b.copy.stub, FUTEX_WAIT, word});
 	return tracee_set_regs(t, &regs);
 }
 
@@ -370,8 +365,7 @@ static int forget_maker(struct agent *a)
 }
 
 /* All that we know of the guest is right for its child, too, but for what is a process's own. */
-static int adopt_child(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-		       const struct user_regs_struct *regs)
+static int adopt_child(struct agent *a, const struct guest_fork *f, const struct tracee *child, const struct regs *regs)
 {
 	struct guest_thread *g = thread_add(a, f->pid, child->pid);
 
@@ -407,10 +401,10 @@ static int adopt_child(struct agent *a, const struct guest_fork *f, const struct
 }
 
 /* In the new process: we are the child's agent from now on. */
+[[noreturn]] static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
+					    const struct regs *regs, int helper);
 static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-			       const struct user_regs_struct *regs, int helper) __attribute__((noreturn));
-static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-			       const struct user_regs_struct *regs, int helper)
+			       const struct regs *regs, int helper)
 {
 	struct family_member *m = &a->family->members[f->slot];
 	int r;
@@ -422,9 +416,9 @@ static void become_child_agent(struct agent *a, const struct guest_fork *f, cons
 	a->family->shares = f->flags & CLONE_VM;
 	a->family->held = 0;
 	a->family->windows = 0;
-	m->guest = child->pid;
 	m->route = a->family->slot;
-	__atomic_store_n(&m->agent, getpid(), __ATOMIC_RELEASE);
+	atomic_store_explicit(&m->guest, child->pid, memory_order_release);
+	atomic_store_explicit(&m->agent, getpid(), memory_order_release);
 	postcopy_after_fork(a);
 	r = forget_maker(a);
 	if (r == 0)
@@ -490,7 +484,7 @@ static int fork_patiently(struct tracee *child, struct handover *h, struct err *
 /* The child gets an agent of its own. g: its maker, which waits for it if they share their memory. y: or NULL. Returns
  * in the old one only. */
 static int give_agent(struct agent *a, struct guest_thread *g, const struct guest_fork *f, struct tracee *child,
-		      const struct user_regs_struct *regs, struct guest_young *y)
+		      const struct regs *regs, struct guest_young *y)
 {
 	_cleanup_close_ int heard = -1, held = -1;
 	struct handover h;
@@ -534,7 +528,7 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 	return 0;
 }
 
-int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs)
+int fork_give_agent(struct guest_young *y, const struct regs *regs)
 {
 	struct tracee *t = &y->a->threads[0]->t;
 	int r = park_child(y->a, t);
@@ -550,9 +544,9 @@ static void tell_maker(struct agent *a, const struct guest_fork *f)
 		(void)!answer_write(a, (struct answer_out){f->pidfd_at, &f->pidfd, sizeof(f->pidfd)});
 }
 
-static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct user_regs_struct *regs)
+static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct regs *regs)
 {
-	struct user_regs_struct own = *regs;
+	struct regs own = *regs;
 	struct agent *a = g->a;
 	struct tracee child;
 	int r;
@@ -566,8 +560,7 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 		preexec_hide_windows(a);
 	r = fault_point(FAULT_GUEST_FORK) < 0 ? -EAGAIN : clone_guest(g, f, &child);
 	if (r == 0) {
-		REG_RESULT(&own) = 0;
-		REG_CALL(&own) = REG_NO_CALL;
+		regs_end_call(&own, 0);
 		if (f->stack)
 			REG_SP(&own) = f->stack;
 		if (f->flags & CLONE_SETTLS)
@@ -598,19 +591,16 @@ static bool nothing_waits(const struct guest_thread *g)
 }
 
 /* The guest returns from its call; or, after an error, makes it anew at home. 1: it runs. asked: it was to stop. */
-static int return_from_fork(struct guest_thread *g, struct user_regs_struct *regs, int64_t result, bool asked)
+static int return_from_fork(struct guest_thread *g, struct regs *regs, int64_t result, bool asked)
 {
 	bool runs = g->t.stop == TRACEE_CLONE && result > 0 && !asked && nothing_waits(g);
 	int64_t own;
 	int r = g->t.stop == TRACEE_CLONE && !runs ? tracee_end_call(&g->t, &own) : 0;
 
-	if (result < 0) {
-		REG_NEXT(regs) = REG_CALL(regs);
-		REG_IP(regs) -= SYSCALL_SIZE;
-	} else {
-		REG_RESULT(regs) = (uint64_t)result;
-	}
-	REG_CALL(regs) = REG_NO_CALL;
+	if (result < 0)
+		regs_repeat_call(regs);
+	else
+		regs_end_call(regs, result);
 	if (r == 0)
 		r = tracee_set_regs(&g->t, regs);
 	if (r == 0 && runs)
@@ -625,7 +615,7 @@ int fork_made(struct guest_thread *g, pid_t pid)
 	struct wire_fork_end m = {.pid = pid};
 	struct guest_fork f = g->fork;
 	struct agent *a = g->a;
-	struct user_regs_struct regs;
+	struct regs regs;
 	bool asked = g->t.asked;
 	int r;
 

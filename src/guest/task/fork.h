@@ -34,6 +34,6 @@ void fork_cancel(struct agent *a, int64_t pid); /* a young one has ended at home
 int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
 int fork_pidfd_told(struct agent *a, const uint8_t *body, size_t n); /* FORK_PIDFD */
 /* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
-int fork_give_agent(struct guest_young *y, const struct user_regs_struct *regs);
+int fork_give_agent(struct guest_young *y, const struct regs *regs);
 
 #endif

@@ -34,6 +34,7 @@
 #include <errno.h>
 #include <linux/sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -107,14 +108,14 @@ void preexec_hide_windows(struct agent *a)
 	if (!a->clock->page || !a->clock->page->windows)
 		return;
 	a->family->windows = a->clock->page->windows;
-	a->clock->page->windows = 0;
+	atomic_store_explicit(&a->clock->page->windows, 0, memory_order_release);
 }
 
 void preexec_show_windows(struct agent *a)
 {
 	if (!a->family->windows || any_has_memory(a))
 		return;
-	a->clock->page->windows = a->family->windows;
+	atomic_store_explicit(&a->clock->page->windows, a->family->windows, memory_order_release);
 	a->family->windows = 0;
 }
 
@@ -189,7 +190,7 @@ static int spare_maker(struct agent *a, int64_t pid, int r)
 
 /* ---- growing ---------------------------------------------------------------------------------------------------- */
 
-static void fail_agent(struct agent *a, int r) __attribute__((noreturn));
+[[noreturn]] static void fail_agent(struct agent *a, int r);
 static void fail_agent(struct agent *a, int r)
 {
 	agent_end(a, 1, "a process that the guest has made cannot be looked after: %s", strerror(-r));
@@ -288,7 +289,7 @@ int preexec_hand_on(struct guest_young *y)
 	int64_t pid = y->fork.pid;
 	struct agent *a = y->a->maker;
 	struct guest_thread *g = preexec_thread(y);
-	struct user_regs_struct regs;
+	struct regs regs;
 	int64_t code;
 	int r;
 
@@ -521,7 +522,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 }
 
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
-		  const struct user_regs_struct *regs)
+		  const struct regs *regs)
 {
 	struct guest_young *y = calloc(1, sizeof(*y));
 	struct agent *a = g->a;

@@ -39,7 +39,7 @@ static inline struct guest_thread *preexec_thread(const struct guest_young *y)
 
 /* The child stands at its birth. regs: with which it begins. */
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
-		  const struct user_regs_struct *regs) _must_check_;
+		  const struct regs *regs) _must_check_;
 struct guest_young *preexec_find(struct agent *a, pid_t pid); /* as we see it */
 void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req);
 int preexec_reply(struct agent *a, const struct wire_reply *m) _must_check_;

@@ -89,7 +89,7 @@ int agent_resume(struct agent *a)
 	return r;
 }
 
-static void guest_died(struct agent *a, int status) __attribute__((noreturn));
+[[noreturn]] static void guest_died(struct agent *a, int status);
 static void guest_died(struct agent *a, int status)
 {
 	struct wire_guest_died m = {.status = status};

@@ -23,6 +23,7 @@
 #include "guest/core/memory.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -32,7 +33,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "image/x86_64/cpu.h"
+#include "image/cpu.h"
 
 /* We go slower than home by this part of the time, so that a late sample need not set us back: 122 us in a second, more
  * than clocks drift apart, less than the way varies. A sample is due each second, or every four. */
@@ -89,7 +90,7 @@ void agent_clock_init(struct agent *a)
 	memcpy(p, vdso_stub, vdso_stub_size);
 	c->page = (struct vdso_clock *)(p + VDSO_STUB_SIZE / 2);
 	c->seq = 1;
-	__atomic_store_n(&c->page->seq, c->seq, __ATOMIC_RELEASE);
+	atomic_store_explicit(&c->page->seq, c->seq, memory_order_release);
 	if (!c->why_not)
 		c->first = c->last = take_moment();
 }
@@ -99,8 +100,8 @@ static void guest_asks(struct agent_clock *c)
 {
 	if (!c->page || (c->seq & 1))
 		return;
-	__atomic_store_n(&c->page->seq, ++c->seq, __ATOMIC_RELAXED);
-	__atomic_thread_fence(__ATOMIC_SEQ_CST); /* also: the ticks that follow are later than those it has used */
+	atomic_store_explicit(&c->page->seq, ++c->seq, memory_order_relaxed);
+	atomic_thread_fence(memory_order_seq_cst); /* also: the ticks that follow are later than those it has used */
 }
 
 static void guest_reads(struct agent_clock *c)
@@ -113,15 +114,15 @@ static void guest_reads(struct agent_clock *c)
 
 	if (!c->counter || !c->page || c->lead || (c->unread && !c->watch_tick))
 		return;
-	c->page->tick = c->tick;
-	c->page->mult = c->mult;
+	atomic_store_explicit(&c->page->tick, c->tick, memory_order_relaxed);
+	atomic_store_explicit(&c->page->mult, c->mult, memory_order_relaxed);
 	for (size_t i = 0; i < ARRAY_SIZE(at); i++) {
-		c->page->at[i].sec = (uint64_t)at[i] / NSEC_PER_SEC;
-		c->page->at[i].nsec = (uint64_t)at[i] % NSEC_PER_SEC;
+		atomic_store_explicit(&c->page->at[i].sec, (uint64_t)at[i] / NSEC_PER_SEC, memory_order_relaxed);
+		atomic_store_explicit(&c->page->at[i].nsec, (uint64_t)at[i] % NSEC_PER_SEC, memory_order_relaxed);
 	}
-	c->page->at[CLOCK_REALTIME_COARSE].sec = (uint64_t)c->second;
-	c->page->at[VDSO_UNTIL].sec = c->unread ? c->watch_tick : 0;
-	__atomic_store_n(&c->page->seq, ++c->seq, __ATOMIC_RELEASE);
+	atomic_store_explicit(&c->page->at[CLOCK_REALTIME_COARSE].sec, (uint64_t)c->second, memory_order_relaxed);
+	atomic_store_explicit(&c->page->at[VDSO_UNTIL].sec, c->unread ? c->watch_tick : 0, memory_order_relaxed);
+	atomic_store_explicit(&c->page->seq, ++c->seq, memory_order_release);
 }
 
 /* How far the clocks have gone by that tick. */

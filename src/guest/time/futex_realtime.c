@@ -31,7 +31,6 @@
 
 #include "base/clock.h"
 
-#define SYS_futex_wait_ 455 /* 6.7 */
 #define FUTEX_LOCK_PI2_ 13 /* 5.14: FUTEX_LOCK_PI by CLOCK_MONOTONIC */
 #define CLOCK_NONE (-1)
 /* The guest's clock goes slower than ours by this part of the time, until home tells it again: clock.c. What is waited
@@ -47,7 +46,7 @@
 /* The argument that points to the point in time. */
 static unsigned timeout_arg(unsigned nr)
 {
-	return nr == SYS_futex_wait_ ? 4 : 3;
+	return nr == SYS_futex_wait ? 4 : 3;
 }
 
 static uint32_t futex_command(const uint64_t args[6])
@@ -63,7 +62,7 @@ clockid_t futex_realtime_clock(unsigned nr, const uint64_t args[6])
 												: CLOCK_MONOTONIC;
 	case SYS_futex_waitv:
 		return (clockid_t)args[4];
-	case SYS_futex_wait_:
+	case SYS_futex_wait:
 		return (clockid_t)args[5];
 	default:
 		return CLOCK_NONE;
@@ -75,7 +74,7 @@ static void by_monotonic(unsigned nr, uint64_t args[6])
 {
 	if (nr == SYS_futex_waitv)
 		args[4] = CLOCK_MONOTONIC;
-	else if (nr == SYS_futex_wait_)
+	else if (nr == SYS_futex_wait)
 		args[5] = CLOCK_MONOTONIC;
 	else if (futex_command(args) == FUTEX_LOCK_PI)
 		args[1] = (args[1] & FUTEX_PRIVATE_FLAG) | FUTEX_LOCK_PI2_;
@@ -212,7 +211,7 @@ int futex_realtime_begin(struct guest_thread *g, const struct seccomp_notif *req
 
 int futex_realtime_stopped(struct guest_thread *g)
 {
-	struct user_regs_struct regs = g->until.regs, end;
+	struct regs regs = g->until.regs, end;
 	int64_t result;
 	int r;
 
@@ -232,14 +231,12 @@ int futex_realtime_stopped(struct guest_thread *g)
 	} else {
 		bool early = result == -ETIMEDOUT && agent_clock_now(g->a, g->until.clock) < g->until.at;
 
-		REG_RESULT(&regs) = (uint64_t)result;
 		if (result == -ETIMEDOUT && g->until.clock == CLOCK_MONOTONIC)
 			g->brief.exact = BRIEF_WAKES;
-		if (early) {
-			REG_NEXT(&regs) = REG_CALL(&regs);
-			REG_IP(&regs) -= SYSCALL_SIZE;
-		}
-		REG_CALL(&regs) = REG_NO_CALL;
+		if (early)
+			regs_repeat_call(&regs);
+		else
+			regs_end_call(&regs, result);
 	}
 	return tracee_set_regs(&g->t, &regs);
 }

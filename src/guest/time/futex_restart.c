@@ -15,7 +15,7 @@
 
 int futex_restart_stopped(struct guest_thread *g)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	bool taken_up;
 	int r;
 
@@ -42,7 +42,7 @@ int futex_restart_stopped(struct guest_thread *g)
 
 int futex_restart_resumes(struct guest_thread *g)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	if (!g->futex.stands)

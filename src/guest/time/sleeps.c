@@ -44,7 +44,7 @@ int sleep_call(struct guest_thread *g, const struct seccomp_notif *req)
 /* No sleep that home makes ends with this code. */
 int sleep_stopped(struct guest_thread *g)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	if (!g->slept_at || g->t.stop != TRACEE_EVENT)

@@ -115,7 +115,7 @@ int call_entered(struct deputy *d)
 
 static int inject_call(struct deputy *d)
 {
-	struct user_regs_struct regs = d->idle_regs;
+	struct regs regs = d->idle_regs;
 	uint64_t deadline = deputy_deadline(d);
 	int r;
 
@@ -163,7 +163,7 @@ int call_take_home(struct deputy *d, unsigned reason)
 
 int call_start(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = buffers_place(d);
 
 	if (r == -ENOMEM) /* at home the call needs no memory besides the process's own */
@@ -411,13 +411,13 @@ int call_finish(struct deputy *d, int64_t ret)
 
 int call_note_result(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = tracee_get_regs(&d->t, &regs);
 
 	if (r < 0)
 		return r;
 	d->call.result = (int64_t)REG_RESULT(&regs);
-	/* The signal was there before the call was entered, or entered anew: rax is a number, not a result. */
+	/* The signal was there before the call was entered, or entered anew: it has no result. */
 	d->call.not_entered = REG_IP(&regs) == d->t.syscall_ip;
 	if (d->call.not_entered)
 		d->call.result = REG_NEXT(&regs) == SYS_restart_syscall ? -ERESTART_RESTARTBLOCK_ : -ERESTARTNOINTR_;

@@ -59,7 +59,7 @@
 #define PARTS_RESERVED 4 /* of one that cannot be accessed, and so is hardly ever full */
 #define HUGE_PAGE (2ULL << 20)
 #define STEP_NS (5 * NSEC_PER_SEC)
-#define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that pause() does not read; any rare value */
+#define ASLEEP_MARK 0xd3b07e1f9a64c285ULL /* in a register that the call does not read; any rare value */
 #define SETTLE_NS (2 * NSEC_PER_SEC)
 
 uint64_t deputy_deadline(const struct deputy *d)
@@ -310,25 +310,22 @@ int deputy_idle_all(struct shepherd *s)
 	return r < 0 ? r : jobctl_tell(s);
 }
 
-struct user_regs_struct deputy_asleep(const struct deputy *d)
+struct regs deputy_asleep(const struct deputy *d)
 {
-	struct user_regs_struct regs = d->idle_regs;
+	struct regs regs = d->idle_regs;
 
-	REG_IP(&regs) = d->t.syscall_ip;
-	REG_NEXT(&regs) = SYS_pause;
-	REG_CALL(&regs) = REG_NO_CALL;
-	REG_ARG5(&regs) = ASLEEP_MARK;
+	regs_set_call(&regs, d->t.syscall_ip, SYS_WAIT_FOR_SIGNAL, (const uint64_t[6]){[5] = ASLEEP_MARK});
 	return regs;
 }
 
-bool deputy_sleeps(const struct user_regs_struct *regs)
+bool deputy_sleeps(const struct regs *regs)
 {
 	return REG_ARG5(regs) == ASLEEP_MARK;
 }
 
 int deputy_pause(struct deputy *d)
 {
-	struct user_regs_struct regs = deputy_asleep(d);
+	struct regs regs = deputy_asleep(d);
 	int r = mailbox_send_there(d);
 
 	if (r > 0)
@@ -443,7 +440,7 @@ static void call_left(struct deputy *d, int64_t ret)
 
 static void at_exit(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 
 	if (tracee_get_regs(&d->t, &regs) == 0) /* else it was killed: the end follows */
 		call_left(d, (int64_t)REG_RESULT(&regs));

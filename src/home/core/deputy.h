@@ -62,7 +62,7 @@ struct deputy {
 	bool image_taken; /* image->regs are those of this departure */
 	uint64_t image_mask; /* its signal mask at the checkpoint, or when it went to disk */
 	enum deputy_state state;
-	struct user_regs_struct idle_regs;
+	struct regs idle_regs;
 	struct loop_watch *signal_timer; /* while signals wait unseen: in DEPUTY_PARKED, or for a young process */
 	struct mailbox_place *place; /* NULL: it has no slot in the mailbox */
 	struct prompt_saved prompt; /* while it is driven step by step */
@@ -151,8 +151,8 @@ struct deputy *deputy_borrow(struct shepherd *s, int *ret_error);
 int deputy_ask_aside(struct deputy *d) _must_check_;
 int deputy_is_free(struct shepherd *s) _must_check_; /* what had to wait for a deputy is done */
 int deputy_give_back(struct deputy *d) _must_check_;
-struct user_regs_struct deputy_asleep(const struct deputy *d); /* registers that lead into pause() */
-bool deputy_sleeps(const struct user_regs_struct *regs); /* they are such ones, and not those of a program */
+struct regs deputy_asleep(const struct deputy *d); /* registers that lead into pause() */
+bool deputy_sleeps(const struct regs *regs); /* they are such ones, and not those of a program */
 int deputy_idle(struct deputy *d) _must_check_; /* from any stop */
 int deputy_pause(struct deputy *d) _must_check_; /* the same of one that may run: neither stopped nor held */
 /* From idle to a stop; a signal that came has been handed over, or is held. */

@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_DISK_FILE_H
 #define GODWIT_HOME_DISK_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/cleanup.h"

@@ -74,7 +74,7 @@ void end_forget(struct shepherd *s)
 	*s->ending = (struct ending){0};
 }
 
-static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why) __attribute__((noreturn));
+[[noreturn]] static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why);
 static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why)
 {
 	struct ending *e = s->ending;

@@ -9,16 +9,16 @@ struct ending *end_new(void); /* NULL: out of memory */
 void end_forget(struct shepherd *s); /* in the shepherd of a child: it was its maker's */
 bool deputy_ends(const struct shepherd *s); /* somebody else has ended the process */
 
-void deputy_lost(struct shepherd *s, const char *why) __attribute__((noreturn)); /* the guest is gone: SIGKILL */
-void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn)); /* not the link */
+[[noreturn]] void deputy_lost(struct shepherd *s, const char *why); /* the guest is gone: SIGKILL */
+[[noreturn]] void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why); /* not the link */
 /* The same, but the process itself is intact: it goes back to its checkpoint, if that holds. */
-void host_lost(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
+[[noreturn]] void host_lost(struct shepherd *s, unsigned reason, const char *why);
 const char *end_take_lost_host(struct shepherd *s); /* why, if that is its fate; only once */
 /* The same as deputy_lost_for(), also in the midst of execve(2). */
-void deputy_kill(struct shepherd *s, unsigned reason, const char *why) __attribute__((noreturn));
-void process_ended(struct shepherd *s) __attribute__((noreturn));
-void process_executed(struct shepherd *s) __attribute__((noreturn)); /* another program runs at home, untraced */
+[[noreturn]] void deputy_kill(struct shepherd *s, unsigned reason, const char *why);
+[[noreturn]] void process_ended(struct shepherd *s);
+[[noreturn]] void process_executed(struct shepherd *s); /* another program runs at home, untraced */
 
-void end_run(struct shepherd *s) __attribute__((noreturn)); /* main() acts on it */
+[[noreturn]] void end_run(struct shepherd *s); /* main() acts on it */
 
 #endif

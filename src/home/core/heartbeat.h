@@ -24,7 +24,7 @@ void heartbeat_heard(struct shepherd *s); /* a message has come from the host */
 void heartbeat_blame_home(struct shepherd *s); /* the link is lost: ends the process if our own silence explains that */
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 uint64_t heartbeat_wait_ns(const struct shepherd *s); /* the same, or less while its checkpoint holds */
-void heartbeat_give_up(struct shepherd *s) __attribute__((noreturn)); /* the host was silent for that long */
+[[noreturn]] void heartbeat_give_up(struct shepherd *s); /* the host was silent for that long */
 void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot);
 
 #endif

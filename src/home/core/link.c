@@ -24,7 +24,7 @@
 #define LOOK_NS NSEC_PER_SEC
 
 /* Its owner is told what he can understand; the log has the rest. */
-static void lose_link(struct shepherd *s, const struct err *e) __attribute__((noreturn));
+[[noreturn]] static void lose_link(struct shepherd *s, const struct err *e);
 static void lose_link(struct shepherd *s, const struct err *e)
 {
 	log_info("the link of process %d to %s: %s", s->pid, s->host, e->text);

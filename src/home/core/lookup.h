@@ -4,7 +4,6 @@
 #define GODWIT_HOME_LOOKUP_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 #include <sys/types.h>

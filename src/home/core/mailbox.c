@@ -10,8 +10,8 @@
  * proves that none has come before the call returned. At any stop that matters it leaves the mailbox, and all goes on
  * as for an injected call: mailbox_withdraw().
  *
- * Calls are injected where there can be no mailbox: a security module or a limit forbids it, we may not open it, or
- * the deputy may not send us a signal.
+ * Calls are injected where there can be no mailbox: the build has no machine code, a security module or a limit forbids
+ * it, we may not open it, or the deputy may not send us a signal.
  */
 #include "mailbox.h"
 #include "home/signal/actions.h"
@@ -24,6 +24,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <linux/futex.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -31,7 +32,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "home/x86_64/mailbox_code.h"
+#include "home/core/mailbox_code.h"
 
 #define WORTH_IT 8 /* calls; to make it takes as long as it saves on so many */
 #define SLOTS 64 /* the calls of further threads are injected */
@@ -144,7 +145,7 @@ bool mailbox_suits(struct deputy *d)
 
 	if (v == CHANGES_RIGHTS && d->place)
 		d->place->bell = BELL_UNTRIED;
-	if (v != POSTS || m->refused || d->part.bytes || (d->place && d->place->bell == BELL_MUTE))
+	if (!MACHINE_CODE || v != POSTS || m->refused || d->part.bytes || (d->place && d->place->bell == BELL_MUTE))
 		return false;
 	if (actions_are_wanted(d)) /* such a question seldom comes alone */
 		m->calls = WORTH_IT;
@@ -331,12 +332,12 @@ static void write_rows(struct deputy *d)
 		slot->rows[n++] = actions_question(d, d->place->questions++);
 	d->place->rows = n;
 	slot->rows[n].nr = MAILBOX_END;
-	__atomic_store_n(&slot->state, MAILBOX_POSTED, __ATOMIC_RELEASE);
+	atomic_store_explicit(&slot->state, MAILBOX_POSTED, memory_order_release);
 }
 
 static int send_there(struct deputy *d)
 {
-	struct user_regs_struct regs = d->idle_regs;
+	struct regs regs = d->idle_regs;
 	int r;
 
 	mailbox_regs(&regs, MAILBOX_AT, MAILBOX_AT + offset_of(d));
@@ -353,7 +354,7 @@ int mailbox_send_there(struct deputy *d)
 
 	if (!d->place || d->place->bell != BELL_RINGS)
 		return 0;
-	slot_of(d)->state = 0;
+	atomic_store_explicit(&slot_of(d)->state, 0, memory_order_release);
 	r = send_there(d);
 	return r < 0 ? r : 1;
 }
@@ -414,7 +415,7 @@ struct deputy *mailbox_take(struct shepherd *s)
 		struct deputy *d = s->threads[i];
 
 		if (d->call.phase != CALL_POSTED || d->t.stop != TRACEE_RUNNING ||
-		    __atomic_load_n(&slot_of(d)->state, __ATOMIC_ACQUIRE) == MAILBOX_POSTED)
+		    atomic_load_explicit(&slot_of(d)->state, memory_order_acquire) == MAILBOX_POSTED)
 			continue;
 		if (slot_of(d)->told < 0) /* a security module has changed its mind, and the heartbeat has found it */
 			note_mute(d, -slot_of(d)->told);
@@ -436,7 +437,7 @@ unsigned mailbox_answered(const struct deputy *d)
 
 bool mailbox_ignores(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 
 	if (d->t.stop != TRACEE_SIGNAL || !ignored_surely(d, d->t.sig) || tracee_get_regs(&d->t, &regs) < 0 ||
 	    (int64_t)REG_RESULT(&regs) == -EINTR || tracee_resume(&d->t, TRACEE_CONT, 0) < 0)
@@ -447,7 +448,7 @@ bool mailbox_ignores(struct deputy *d)
 }
 
 /* How many rows it has made. *within: it is in the next one, and the kernel will make that again. */
-static unsigned count_made(struct deputy *d, const struct user_regs_struct *regs, bool *within)
+static unsigned count_made(struct deputy *d, const struct regs *regs, bool *within)
 {
 	volatile struct mailbox_row *rows = slot_of(d)->rows;
 	uint64_t ip = REG_IP(regs) - MAILBOX_AT,
@@ -484,7 +485,7 @@ static int mend_mask(struct deputy *d, unsigned made)
 
 int mailbox_withdraw(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	unsigned made, call = d->place->call;
 	bool within;
 	int r = tracee_get_regs(&d->t, &regs);

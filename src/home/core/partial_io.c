@@ -113,7 +113,7 @@ static bool note_partial(struct deputy *d, unsigned nr, const uint64_t args[6], 
 
 void partial_freeze(struct deputy *d)
 {
-	struct user_regs_struct *g = &d->image->regs;
+	struct regs *g = &d->image->regs;
 	const uint64_t args[6] = REG_ARGS(g);
 
 	d->part.bytes = 0;
@@ -133,7 +133,7 @@ void partial_for_host(struct deputy *d)
 		REG_RESULT(&d->image->regs) = (uint64_t)-ERESTARTNOINTR_;
 }
 
-void partial_for_home(const struct deputy *d, struct user_regs_struct *regs)
+void partial_for_home(const struct deputy *d, struct regs *regs)
 {
 	if (d->part.bytes && REG_CALL(regs) == d->part.nr && image_is_restart((int64_t)REG_RESULT(regs)))
 		REG_RESULT(regs) = d->part.bytes;
@@ -213,7 +213,7 @@ void partial_cut(struct deputy *d, int64_t *ret)
 /* At home: has the task do the next piece with its own instruction. 0: there is none. */
 static int go_on(struct deputy *d)
 {
-	struct user_regs_struct regs = d->image->regs;
+	struct regs regs = d->image->regs;
 	struct sysc_piece piece;
 	int r = next_piece(d, d->part.nr, d->part.args, d->part.bytes, &piece);
 
@@ -229,7 +229,7 @@ static int go_on(struct deputy *d)
 	return r < 0 ? r : 1;
 }
 
-int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline)
+int partial_begin(struct deputy *d, const struct regs *regs, uint64_t deadline)
 {
 	int r;
 
@@ -252,7 +252,7 @@ int partial_begin(struct deputy *d, const struct user_regs_struct *regs, uint64_
 /* The process has the call's result, and goes on alone. sig: it stands before that one. */
 static void let_go(struct deputy *d, int sig)
 {
-	struct user_regs_struct regs = d->image->regs;
+	struct regs regs = d->image->regs;
 
 	REG_RESULT(&regs) = d->part.bytes;
 	if (tracee_set_regs(&d->t, &regs) == 0)
@@ -262,7 +262,7 @@ static void let_go(struct deputy *d, int sig)
 
 void partial_stopped(struct deputy *d)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int64_t ret;
 	int r = 0;
 

@@ -29,7 +29,7 @@ static unsigned true_call(struct deputy *d, const uint64_t args[6])
 	if (inspect_may_be_futex(SYS_restart_syscall, args))
 		return SYS_restart_syscall;
 	if (args[1] && args[0] >= IMAGE_PAGE)
-		return args[1] < LOWEST_DATA ? SYS_poll : SYS_nanosleep;
+		return args[1] < LOWEST_DATA && sysc_row(SYS_poll) ? SYS_poll : SYS_nanosleep;
 	/* poll(NULL, 0, ms) looks the same, but for the size of its third argument. */
 	if (!args[1] && args[0] < CLOCK_IDS && args[2] > UINT32_MAX &&
 	    tracee_read(&d->t, args[2], &asked, sizeof(asked)) == 0)
@@ -40,7 +40,7 @@ static unsigned true_call(struct deputy *d, const uint64_t args[6])
 /* The host must know the call to send its buffers: the array of a poll(), the place for what is left of a sleep. */
 void restart_name_call(struct deputy *d)
 {
-	struct user_regs_struct *g = &d->image->regs;
+	struct regs *g = &d->image->regs;
 
 	if (REG_CALL(g) == SYS_restart_syscall && (int64_t)REG_RESULT(g) == -ERESTART_RESTARTBLOCK_)
 		REG_CALL(g) = true_call(d, (const uint64_t[])REG_ARGS(g));
@@ -48,7 +48,7 @@ void restart_name_call(struct deputy *d)
 
 void restart_leave(struct deputy *d)
 {
-	const struct user_regs_struct *g = &d->image->regs;
+	const struct regs *g = &d->image->regs;
 
 	d->restart.live = (int64_t)REG_CALL(g) >= 0 && (int64_t)REG_RESULT(g) == -ERESTART_RESTARTBLOCK_;
 	d->restart.nr = (unsigned)REG_CALL(g);
@@ -129,7 +129,7 @@ void restart_note_answer(struct deputy *d, int64_t ret)
 	memcpy(d->restart.args, d->call.args, sizeof(d->restart.args));
 }
 
-void restart_come_home(const struct deputy *d, struct user_regs_struct *regs)
+void restart_come_home(const struct deputy *d, struct regs *regs)
 {
 	/* The timeout of epoll_pwait2() lies in memory that is the program's to write. */
 	if (d->timed.end_ns && REG_CALL(regs) == d->timed.nr && d->timed.nr != SYS_epoll_pwait2 &&

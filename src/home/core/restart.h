@@ -14,6 +14,6 @@ int restart_shorten(struct deputy *d) _must_check_; /* it is about to be made an
 bool restart_is_timed(unsigned nr); /* the kernel keeps no time for that call, and we do */
 void restart_note_answer(struct deputy *d, int64_t ret); /* the guest is about to get it */
 /* The call that stands in *regs is to be made again at home: its time goes on. */
-void restart_come_home(const struct deputy *d, struct user_regs_struct *regs);
+void restart_come_home(const struct deputy *d, struct regs *regs);
 
 #endif

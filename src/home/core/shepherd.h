@@ -23,7 +23,7 @@
 #include "image/build.h"
 #include "image/capture.h"
 #include "image/inspect.h"
-#include "image/x86_64/sigframe.h"
+#include "image/sigframe.h"
 #include "link/link.h"
 #include "syscalls/syscalls.h"
 #include "wire/hello.h"
@@ -153,6 +153,6 @@ static inline enum sysc_meaning call_is(const struct wire_call *m)
 int shepherd_begin(struct shepherd *s) _must_check_; /* signals, in a new loop */
 /* Leaves all functions that were entered, for the outermost one. That runs the loop again, or end_run() in
  * SHEPHERD_ENDS. */
-void shepherd_unwind(void) __attribute__((noreturn));
+[[noreturn]] void shepherd_unwind(void);
 
 #endif

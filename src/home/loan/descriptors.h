@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_DESCRIPTORS_H
 #define GODWIT_HOME_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/cleanup.h"

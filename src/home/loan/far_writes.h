@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_FAR_WRITES_H
 #define GODWIT_HOME_FAR_WRITES_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Before the process exits: has it lost writes there? Its terminal and the history have been told then. This waits for

@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_IDLE_ANCESTORS_H
 #define GODWIT_HOME_IDLE_ANCESTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

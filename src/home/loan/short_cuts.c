@@ -16,6 +16,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sched.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,9 +34,12 @@
 #define SEALS (F_SEAL_SHRINK | F_SEAL_SEAL)
 #define QUICK_TRIES 100 /* for the lock, without sleeping */
 
+enum side_state { SIDE_AWAITED, SIDE_LENT, SIDE_GONE };
+
+/* What one writes, it releases by unlocking or by waking the other, who acquires it by locking or by being woken. */
 struct ledger {
 	struct side {
-		enum { SIDE_AWAITED, SIDE_LENT, SIDE_GONE } state;
+		_Atomic enum side_state state; /* sequentially consistent */
 		int32_t pid, fd; /* of the guest; the shepherd's copy of its end */
 		char node[LINK_NAME_MAX + 1];
 		struct flow writes;
@@ -78,16 +82,19 @@ void short_cut_lock(struct shepherd *s, struct channel *c)
 		else if (!channels_stall(s, -1, 0, since))
 			return;
 	}
+	atomic_thread_fence(memory_order_acquire);
 }
 
 void short_cut_unlock(struct channel *c)
 {
+	atomic_thread_fence(memory_order_release);
 	if (c->cut && c->cut->ledger)
 		(void)set_lock(c->cut, F_UNLCK);
 }
 
 void short_cut_wake(const struct channel *c)
 {
+	atomic_thread_fence(memory_order_release);
 	if (c->cut && c->cut->state == CUT_MET)
 		(void)send(c->cut->socket, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
@@ -271,6 +278,7 @@ int short_cut_stirred(struct shepherd *s, struct channel *c)
 		;
 	if (n == 0 || (n < 0 && errno != EAGAIN))
 		return part(s, c);
+	atomic_thread_fence(memory_order_acquire);
 	s->loans->channels->changed |= !x->reads && c->in.flow->paired;
 	x->reads = c->in.flow->paired;
 	c->out.due = c->in.may_look = true;

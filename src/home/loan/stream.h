@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_STREAM_H
 #define GODWIT_HOME_STREAM_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "wire/channel.h"

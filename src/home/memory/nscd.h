@@ -3,7 +3,6 @@
 #ifndef GODWIT_HOME_NSCD_H
 #define GODWIT_HOME_NSCD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* struct database_pers_head of glibc's nscd/nscd-client.h, as far as we need it. */

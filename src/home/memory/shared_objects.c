@@ -17,13 +17,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "image/x86_64/access.h"
+#include "image/access.h"
 #include "wire/reasons.h"
 
 #define ANSWERS 8 /* calls between two uses of a semaphore, as for a message under a lock */
@@ -153,12 +154,21 @@ int shared_objects_take_all(struct shepherd *s, struct err *e)
 	return 0;
 }
 
+/* Sequentially consistent, which is as strong as any instruction that they stand for. */
 #define ACCESS(type, word, m)                                                               \
-	((m)->op == ACCESS_LOAD  ? __atomic_load_n((type *)(word), __ATOMIC_SEQ_CST)        \
-	 : (m)->op == ACCESS_ADD ? __sync_fetch_and_add((type *)(word), (type)(m)->operand) \
-	 : (m)->op == ACCESS_STORE                                                          \
-	     ? __atomic_exchange_n((type *)(word), (type)(m)->operand, __ATOMIC_SEQ_CST)    \
-	     : __sync_val_compare_and_swap((type *)(word), (type)(m)->expected, (type)(m)->operand))
+	({                                                                                  \
+		_Atomic type *at = (word);                                                  \
+		type was = (type)(m)->expected;                                             \
+		if ((m)->op == ACCESS_LOAD)                                                 \
+			was = atomic_load(at);                                              \
+		else if ((m)->op == ACCESS_ADD)                                             \
+			was = atomic_fetch_add(at, (type)(m)->operand);                     \
+		else if ((m)->op == ACCESS_STORE)                                           \
+			was = atomic_exchange(at, (type)(m)->operand);                      \
+		else                                                                        \
+			(void)atomic_compare_exchange_strong(at, &was, (type)(m)->operand); \
+		was;                                                                        \
+	})
 
 /* Returns what the word was. */
 static uint64_t make_access(void *word, const struct wire_object_access *m)

@@ -321,7 +321,7 @@ static int leave_threads(struct shepherd *s, struct builder *b, bool cloning, ui
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
-		const struct user_regs_struct *regs = &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs;
+		const struct regs *regs = &image_threads_find(&b->threads, s->threads[i]->t.pid)->regs;
 
 		if ((REG_CALL(regs) == SYS_clone) == cloning)
 			r = freeze_leave(s->threads[i], regs, deadline);

@@ -258,12 +258,13 @@ static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 		if (r < 0)
 			return err_set(e, r, "process %d cannot be resumed", s->pid);
 	}
-	/* Not before it stands: it could see its own priority. */
-	if (d->t.stop != TRACEE_RUNNING)
-		prompt_raise(d->t.pid, &d->prompt);
-	return d->t.stop != TRACEE_RUNNING
-		   ? 0
-		   : err_reason(e, REASON_BUSY, -EAGAIN, "process %d gets signals all the time", s->pid);
+	if (d->t.stop == TRACEE_RUNNING)
+		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d gets signals all the time", s->pid);
+	r = tracee_clarify(&d->t);
+	if (r < 0)
+		return does_not_stop(s, r, e);
+	prompt_raise(d->t.pid, &d->prompt); /* not before it stands: it could see its own priority */
+	return 0;
 }
 
 /* The same, and to a place where it can be taken: outside of the vdso. A thread that reads the clock all the time is
@@ -274,7 +275,7 @@ static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 {
 	struct shepherd *s = d->s;
 	const uint64_t until = clock_mono_ns() + CLOCK_NS;
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	for (;;) {
@@ -308,7 +309,7 @@ static void forget_ended(struct shepherd *s)
 int freeze_process(struct shepherd *s, struct err *e)
 {
 	uint64_t deadline = clock_mono_ns() + FREEZE_NS;
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r;
 
 	s->frozen_ns = clock_mono_ns();
@@ -335,7 +336,7 @@ int freeze_process(struct shepherd *s, struct err *e)
 int freeze_outside_vdso(struct shepherd *s, struct err *e)
 {
 	uint64_t deadline = clock_mono_ns() + FREEZE_NS;
-	struct user_regs_struct regs;
+	struct regs regs;
 	int r = 0, went_on = 0;
 
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
@@ -354,7 +355,7 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 	return r < 0 ? r : went_on;
 }
 
-int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline)
+int freeze_leave(struct deputy *d, const struct regs *regs, uint64_t deadline)
 {
 	int r = partial_begin(d, regs, deadline);
 
@@ -367,7 +368,7 @@ int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t
 
 /* Calls that give -EINTR to any stop, signal(7), those on a socket with a time limit among them: they are to be made
  * again, unless a handler runs before. That is what this code says, to the kernel as well as to us. */
-static void mend_interrupted(struct user_regs_struct *regs)
+static void mend_interrupted(struct regs *regs)
 {
 	const struct sysc_row *row = (int64_t)REG_CALL(regs) >= 0 ? sysc_row((unsigned)REG_CALL(regs)) : NULL;
 
@@ -378,10 +379,12 @@ static void mend_interrupted(struct user_regs_struct *regs)
 }
 
 /* It was stopped, and not asked anything. */
-static int look_again(struct deputy *d, struct user_regs_struct *ret)
+static int look_again(struct deputy *d, struct regs *ret)
 {
-	int r = tracee_get_regs(&d->t, &d->image->regs);
+	int r = tracee_clarify(&d->t);
 
+	if (r == 0)
+		r = tracee_get_regs(&d->t, &d->image->regs);
 	d->s->head.stopped = d->t.stop == TRACEE_GROUP;
 	if (!tracee_is_compat(&d->t, &d->image->regs)) {
 		partial_freeze(d);
@@ -406,7 +409,7 @@ static void forget_main_thread(struct deputy *d)
  * the process's own. A thread that has yet to stop stays DEPUTY_LATE. */
 static void give_back(struct deputy *d, uint64_t deadline)
 {
-	struct user_regs_struct regs = d->image->regs;
+	struct regs regs = d->image->regs;
 	int r = d->t.stop == TRACEE_RUNNING ? tracee_poll(&d->t) : 0;
 
 	if (r == -ECHILD && d != d->s->threads[0])
@@ -502,6 +505,8 @@ static int ask_process(struct shepherd *s, struct err *e)
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(asks); i++) {
 		int64_t v = 0;
 
+		if (!sysc_row(asks[i].nr))
+			continue;
 		r = query_process(s->threads[0], asks[i].nr, asks[i].which, answer, &v, e);
 		/* struct itimerval: interval, then the time that is left; modify_ldt: bytes of the table. */
 		if (r == 0 && (asks[i].nr == SYS_getitimer ? v == 0 && (answer[2] || answer[3]) : v > 0))
@@ -584,7 +589,7 @@ static int ask_tid_address(struct deputy *d, struct err *e)
 	return 0;
 }
 
-static bool resumes_futex_wait(const struct user_regs_struct *r)
+static bool resumes_futex_wait(const struct regs *r)
 {
 	return (int64_t)REG_RESULT(r) == -ERESTART_RESTARTBLOCK_ &&
 	       inspect_may_be_futex(REG_CALL(r), (const uint64_t[]){REG_ARG0(r), REG_ARG1(r), 0, REG_ARG3(r)});
@@ -593,6 +598,7 @@ static bool resumes_futex_wait(const struct user_regs_struct *r)
 static int take_thread(struct deputy *d, struct err *e)
 {
 	struct shepherd *s = d->s;
+	const char *unported;
 	int r = capture_thread(&d->t, d->image, e);
 
 	if (r < 0)
@@ -608,6 +614,10 @@ static int take_thread(struct deputy *d, struct err *e)
 				  d->t.pid);
 	if (!s->head.stopped)
 		mend_interrupted(&d->image->regs);
+	unported = cpu_xstate_confines(d->image->xstate, d->image->xstate_len);
+	if (unported)
+		return err_reason(e, REASON_SETTING, -EBUSY, "process %d (%s) stays home: it uses %s", s->pid,
+				  s->facts.comm, unported);
 	r = tracee_mask_all(&d->t);
 	return r < 0 ? err_set(e, r, "the signals of process %d cannot be blocked", s->pid) : 0;
 }

@@ -18,6 +18,6 @@ void freeze_give_back_late(struct shepherd *s); /* those of them that stand by n
  * none; 1: the process may be another one now. -errno with e. */
 int freeze_outside_vdso(struct shepherd *s, struct err *e) _must_check_;
 /* Lets one thread go, with these registers and its own priority, which its children would inherit. */
-int freeze_leave(struct deputy *d, const struct user_regs_struct *regs, uint64_t deadline) _must_check_;
+int freeze_leave(struct deputy *d, const struct regs *regs, uint64_t deadline) _must_check_;
 
 #endif

@@ -46,7 +46,7 @@ static inline bool postcopy_under_way(const struct shepherd *s)
 /* The process is about to come home. True: most of its memory is there, in precopy.room. */
 bool postcopy_hold(struct shepherd *s);
 /* The node that it has left, which still had some of its memory. */
-void postcopy_lost(struct shepherd *s, const char *why) __attribute__((noreturn));
+[[noreturn]] void postcopy_lost(struct shepherd *s, const char *why);
 void postcopy_settle(struct shepherd *s); /* before a move: what was asked of that host is answered */
 /* The deputy's memory goes as soon as one of its threads can be asked for it; a part at a time, with calls in between.
  */

@@ -14,8 +14,8 @@
 #include <string.h>
 #include <sys/syscall.h>
 
-#include "image/x86_64/sigframe.h"
-#include "home/x86_64/mailbox_code.h"
+#include "image/sigframe.h"
+#include "home/core/mailbox_code.h"
 
 #define SIGNALS 64
 

@@ -4,7 +4,7 @@
 #define GODWIT_HOME_ACTIONS_H
 
 #include "home/core/deputy.h"
-#include "home/x86_64/mailbox_code.h"
+#include "home/core/mailbox_code.h"
 
 bool actions_are_wanted(const struct deputy *d); /* with the answer to its call */
 /* What the deputy asks in the i-th row of its mailbox behind such a call. */

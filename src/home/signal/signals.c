@@ -41,10 +41,9 @@
 #include "base/fault.h"
 #include "base/file.h"
 #include "base/rlimits.h"
-#include "image/x86_64/sigframe.h"
+#include "image/sigframe.h"
 #include "wire/reasons.h"
 
-#define SA_RESTORER_ 0x04000000U
 #define AHEAD_MOST 8 /* signals for a thread that it has not answered by a call or a fault */
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
@@ -294,7 +293,7 @@ static int send_signal(struct deputy *d, const struct sigframe_signal *sig)
 				.info = {sig->info, sizeof(sig->info)},
 				.handler = sig->action.handler,
 				.flags = sig->action.flags,
-				.restorer = sig->action.restorer,
+				.restorer = sig->back,
 				.mask = sig->mask,
 				.alt_sp = sig->stack.sp,
 				.alt_size = sig->stack.size,
@@ -327,7 +326,7 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 {
 	int signo = d->t.sig, r;
 	/* The mask in force, which sigsuspend() and ppoll() change for their time; the task's own is in saved_mask. */
-	uint64_t blocked = d->s->facts.sig_blocked;
+	uint64_t blocked = d->s->facts.sig_blocked, back;
 
 	static_assert(sizeof(sig->info) == sizeof(d->t.info), "siginfo_t travels as it is");
 	*sig = (struct sigframe_signal){0};
@@ -337,7 +336,8 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 		r = stack_of(d, &sig->stack);
 	if (r == -ENOMEM) /* it may map nothing more, not even for our question */
 		return 1;
-	if (r == 0 && (sig->action.handler <= 1 || !(sig->action.flags & SA_RESTORER_)))
+	back = sigframe_return_address(&sig->action, d->s->maps.vdso_start);
+	if (r == 0 && (sig->action.handler <= 1 || !back))
 		return 1;
 	/* To set the default action would drop another one that waits, if that action is to ignore it. */
 	if (r == 0 && (sig->action.flags & SA_RESETHAND) && (d->s->facts.sig_waiting >> (signo - 1) & 1))
@@ -348,6 +348,7 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 		r = tracee_mask_all(&d->t);
 	if (r == 0 && (sig->action.flags & SA_RESETHAND))
 		r = reset_action(d, signo, sig->action);
+	sig->back = back;
 	sig->mask = d->t.saved_mask;
 	*mask = blocked | sig->action.mask;
 	if (!(sig->action.flags & SA_NODEFER))
@@ -438,7 +439,7 @@ static int write_memory(void *ctx, uint64_t addr, const void *p, size_t n)
 	return tracee_write(&d->t, addr, p, n);
 }
 
-int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs)
+int signals_begin_at_home(struct deputy *d, struct regs *regs)
 {
 	const struct sigframe_memory mem = {read_memory, write_memory, d};
 	bool in_call = (int64_t)REG_CALL(regs) >= 0 && image_is_restart((int64_t)REG_RESULT(regs));

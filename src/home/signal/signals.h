@@ -46,7 +46,7 @@ int signals_put_back(struct deputy *d) _must_check_;
 int signals_hold(struct deputy *d) _must_check_;
 /* The thread is whole at home, and masked: the handler of the held signal begins in *regs. 1: not by a frame of ours.
  */
-int signals_begin_at_home(struct deputy *d, struct user_regs_struct *regs) _must_check_;
+int signals_begin_at_home(struct deputy *d, struct regs *regs) _must_check_;
 /* The deputy stands: takes the signals that wait for it, all that can be handed over. Then it stands again. */
 int signals_let_in(struct deputy *d) _must_check_;
 /* Its call gets this answer. A call that signals keep from being made brings the process home. */

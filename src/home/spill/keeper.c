@@ -86,7 +86,7 @@ int keeper_main(void)
 /* ---- the shepherd ------------------------------------------------------------------------------------------------ */
 
 /* It is no child of the shepherd, which takes any child's end for news of the process. */
-static void become_keeper(int sock) __attribute__((noreturn));
+[[noreturn]] static void become_keeper(int sock);
 static void become_keeper(int sock)
 {
 	sigset_t none;

@@ -34,7 +34,7 @@ bool exec_under_way(const struct shepherd *s)
 	       sysc_begins_program(d->call.m.nr, d->call.m.args);
 }
 
-static void detach_new_program(struct deputy *d) __attribute__((noreturn));
+[[noreturn]] static void detach_new_program(struct deputy *d);
 static void detach_new_program(struct deputy *d)
 {
 	struct shepherd *s = d->s;
@@ -77,7 +77,7 @@ int exec_returned(struct deputy *d, int64_t ret)
 void exec_await(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + AWAIT_NS;
-	struct user_regs_struct regs;
+	struct regs regs;
 	struct deputy *d;
 
 	if (!exec_under_way(s))

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "image/stop.h"
 
 #define OPTIONS (PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACECLONE | PTRACE_O_EXITKILL)
 #define CALL_STOP (SIGTRAP | 0x80)
@@ -37,17 +38,15 @@ static bool ends_process(const struct shepherd *s, uint64_t nr)
 	       (nr == SYS_exit && proc_read_stat(s->pid, &st) == 0 && st.num_threads - (st.state == 'Z') == 1);
 }
 
-/* A call that ends a thread has no second stop, so this is the one before it. */
 static void at_call(struct shepherd *s, pid_t tid)
 {
-	struct user_regs_struct regs;
-	bool ends = ptrace(PTRACE_GETREGS, tid, 0, &regs) == 0 && ends_process(s, REG_CALL(&regs));
+	struct __ptrace_syscall_info call;
+	bool ends = ptrace(PTRACE_GET_SYSCALL_INFO, tid, sizeof(call), &call) > 0 &&
+		    call.op == PTRACE_SYSCALL_INFO_ENTRY && ends_process(s, call.entry.nr);
 
 	(void)ptrace(PTRACE_SETOPTIONS, tid, 0, OPTIONS);
-	if (ends) {
-		REG_ARG0(&regs) = late_errors_status(REG_ARG0(&regs));
-		(void)ptrace(PTRACE_SETREGS, tid, 0, &regs);
-	}
+	if (ends)
+		(void)!stop_set_first_argument(tid, late_errors_status(call.entry.args[0]));
 	/* The main thread is to end untraced: core/end.c */
 	(void)ptrace(ends ? PTRACE_DETACH : PTRACE_SYSCALL, tid, 0, 0);
 }

@@ -212,7 +212,7 @@ static void forget_maker(struct shepherd *s, bool stale)
 
 /* What its deputy has from its maker's. */
 struct place {
-	struct user_regs_struct idle_regs;
+	struct regs idle_regs;
 	uint64_t scratch, size;
 };
 
@@ -242,8 +242,8 @@ static int adopt_child(struct shepherd *s, const struct tracee *t, const struct 
 	return 0;
 }
 
-static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
-				  int fd, int helper) __attribute__((noreturn));
+[[noreturn]] static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares,
+					       const struct tracee *t, int fd, int helper);
 static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
 				  int fd, int helper)
 {
@@ -324,7 +324,7 @@ static int make_process(struct deputy *d, uint64_t flags, int64_t *pid, int *pid
 /* The new task is traced by us, and is to sleep. -ESRCH: somebody has killed it already. */
 static int take_child(struct deputy *d, struct tracee *child)
 {
-	struct user_regs_struct regs = deputy_asleep(d);
+	struct regs regs = deputy_asleep(d);
 	int r;
 
 	tracee_init_child(child, d->t.child, &d->t);

@@ -202,7 +202,7 @@ static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
 /* The deputy stands. */
 static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 {
-	struct user_regs_struct regs = deputy_asleep(c->young);
+	struct regs regs = deputy_asleep(c->young);
 	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
 	int r, fatal;
 
@@ -355,7 +355,7 @@ static int handle_stop(struct shepherd *s, struct shepherd_child *c)
 {
 	struct tracee *t = &c->young->t;
 	bool asked = c->young->call.met & CALL_MET_ASIDE, writes = sysc_transfer(c->young->call.m.nr).writes;
-	struct user_regs_struct regs;
+	struct regs regs;
 	pid_t pid = c->pid;
 	int r = 0;
 
@@ -385,7 +385,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 {
 	struct deputy *d = c->young;
 	uint64_t until = clock_mono_ns() + QUICK_NS;
-	struct user_regs_struct regs = d->idle_regs;
+	struct regs regs = d->idle_regs;
 	pid_t pid = c->pid;
 	int r = buffers_place(d);
 
@@ -412,7 +412,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 static int unless_killed(struct shepherd *s, pid_t pid, int r)
 {
 	struct shepherd_child *c = r < 0 ? *fork_child(s, pid) : NULL;
-	struct user_regs_struct regs;
+	struct regs regs;
 
 	if (!c || !c->young)
 		return r;

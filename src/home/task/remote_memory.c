@@ -56,7 +56,7 @@ static bool may_reach(pid_t caller, pid_t other)
 	       ((strtoull(rights, NULL, 16) & 1ULL << CAP_SYS_PTRACE) && idmap_are_ours(caller));
 }
 
-void remote_memory_needed(pid_t caller, const struct user_regs_struct *regs)
+void remote_memory_needed(pid_t caller, const struct regs *regs)
 {
 	uint64_t deadline = clock_mono_ns() + COME_NS;
 	pid_t pid, shepherd, asked = 0;

@@ -8,6 +8,6 @@
 bool remote_memory_is_waiting(pid_t shepherd); /* in remote_memory_needed() */
 pid_t remote_memory_shepherd_of(pid_t pid); /* that of a process that is away, if it is not we; 0: it is here */
 /* The call that stands in *regs is to be made at home, and may need another process there. */
-void remote_memory_needed(pid_t caller, const struct user_regs_struct *regs);
+void remote_memory_needed(pid_t caller, const struct regs *regs);
 
 #endif

@@ -138,13 +138,10 @@ int thread_create(struct deputy *d)
 static int exit_thread(struct deputy *d, int64_t status)
 {
 	uint64_t deadline = deputy_deadline(d);
-	struct user_regs_struct regs = d->idle_regs;
+	struct regs regs = d->idle_regs;
 	int r;
 
-	REG_IP(&regs) = d->t.syscall_ip;
-	REG_NEXT(&regs) = SYS_exit;
-	REG_ARG0(&regs) = (uint64_t)status;
-	REG_CALL(&regs) = REG_NO_CALL;
+	regs_set_call(&regs, d->t.syscall_ip, SYS_exit, (const uint64_t[6]){(uint64_t)status});
 	r = tracee_mask_all(&d->t);
 	if (r == 0)
 		r = buffers_drop(d);

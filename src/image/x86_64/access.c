@@ -71,11 +71,11 @@ static const struct form {
     {0x660fd6, ANY, 8, ACCESS_STORE, VECTOR},
 };
 
-#define AT(name) offsetof(struct user_regs_struct, name)
+#define AT(name) offsetof(struct regs, name)
 static const size_t by_number[] = {AT(rax), AT(rcx), AT(rdx), AT(rbx), AT(rsp), AT(rbp), AT(rsi), AT(rdi),
 				   AT(r8),  AT(r9),  AT(r10), AT(r11), AT(r12), AT(r13), AT(r14), AT(r15)};
 
-static uint64_t value_of(const struct user_regs_struct *regs, unsigned number)
+static uint64_t value_of(const struct regs *regs, unsigned number)
 {
 	uint64_t v;
 
@@ -123,7 +123,7 @@ static const struct form *find_form(unsigned prefix, unsigned opcode, unsigned d
 }
 
 /* p is at the ModRM byte. Returns what follows the address, or NULL. */
-static const uint8_t *decode_address(const uint8_t *p, unsigned rex, const struct user_regs_struct *regs, uint64_t *ret)
+static const uint8_t *decode_address(const uint8_t *p, unsigned rex, const struct regs *regs, uint64_t *ret)
 {
 	unsigned mode = *p >> 6, base = *p & 7;
 
@@ -158,8 +158,7 @@ static struct access access_of(const struct form *f, unsigned named, unsigned wi
 			       .vector = f->does & VECTOR ? (int)named : -1};
 }
 
-bool access_decode(const uint8_t code[static ACCESS_CODE_BYTES], const struct user_regs_struct *regs,
-		   struct access *ret)
+bool access_decode(const uint8_t code[static ACCESS_CODE_BYTES], const struct regs *regs, struct access *ret)
 {
 	const uint8_t *p = code;
 	unsigned prefix = *p == LOCK || *p == WORD || *p == 0xf2 || *p == 0xf3 ? *p++ : 0;
@@ -203,11 +202,6 @@ void access_load_vector(const struct access *x, uint64_t old, struct user_fpregs
 	memcpy(XMM(vectors, x), all, sizeof(all));
 }
 
-bool access_has_failed(const struct access *x, uint64_t old)
-{
-	return x->op == ACCESS_SWAP && old != x->expected;
-}
-
 /* Those of a + b or a - b. Bit n of `carries` is the carry out of bit n, or the borrow. */
 static uint64_t flags_of(const struct access *x, uint64_t a, uint64_t b, bool subtracts)
 {
@@ -220,7 +214,7 @@ static uint64_t flags_of(const struct access *x, uint64_t a, uint64_t b, bool su
 	       ((carries >> top ^ carries >> (top - 1)) & 1 ? OVERFLOW : 0);
 }
 
-void access_complete(const struct access *x, uint64_t old, struct user_regs_struct *regs)
+void access_complete(const struct access *x, uint64_t old, struct regs *regs)
 {
 	int target;
 

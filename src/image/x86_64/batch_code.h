@@ -29,14 +29,13 @@ static const uint8_t batch_code[] = {
     0x0f, 0x0b, /* ud2 */
 };
 
-static inline void batch_begin(struct user_regs_struct *regs, uint64_t code, uint64_t table, uint64_t rows,
-			       unsigned pause)
+static inline void batch_begin(struct regs *regs, uint64_t code, uint64_t table, uint64_t rows, unsigned pause)
 {
 	regs->rip = code;
 	regs->rbx = table;
 	regs->rbp = rows;
 	regs->r12 = pause;
-	regs->eflags &= ~0x500UL; /* neither TF nor DF */
+	regs->eflags &= ~REG_FLAGS_MODES;
 	regs->orig_rax = REG_NO_CALL;
 }
 

@@ -46,7 +46,7 @@ static bool restores_soon(uint64_t ip, const struct sigframe_memory *mem)
 }
 
 /* Either the thread is in the loader's code that saves and restores, or that code has made a call from there. */
-static bool is_frame(uint64_t frame, const struct user_regs_struct *regs, const struct sigframe_memory *mem)
+static bool is_frame(uint64_t frame, const struct regs *regs, const struct sigframe_memory *mem)
 {
 	uint64_t ip = regs->rip;
 
@@ -68,8 +68,7 @@ static bool narrow(struct header *h, uint64_t sets)
 	return true;
 }
 
-int binding_narrow(const struct user_regs_struct *regs, const struct cpu_layout *home,
-		   const struct sigframe_memory *mem)
+int binding_narrow(const struct regs *regs, const struct cpu_layout *home, const struct sigframe_memory *mem)
 {
 	uint64_t first = (regs->rsp + HEADER_AT + AREA_AT - 1) & -(uint64_t)AREA_AT, sets = sets_of(home);
 	uint8_t page[IMAGE_PAGE];
@@ -94,8 +93,7 @@ int binding_narrow(const struct user_regs_struct *regs, const struct cpu_layout 
 	return 0;
 }
 
-int binding_drop_mpx(const struct user_regs_struct *regs, const struct cpu_layout *here,
-		     const struct sigframe_memory *mem)
+int binding_drop_mpx(const struct regs *regs, const struct cpu_layout *here, const struct sigframe_memory *mem)
 {
 	uint8_t code[sizeof(restore)], behind[XSTATE_MAX];
 	uint64_t to = regs->rsp + SETS_AT, mpx;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* CPU features, XSAVE state, rseq; see cpu.h. Bit positions: Intel SDM volume 2, CPUID; AMD APM volume 3. */
-#include "cpu.h"
+/* CPU features, XSAVE state; see ../cpu.h. Bit positions: Intel SDM volume 2, CPUID; AMD APM volume 3. */
+#include "../cpu.h"
 
 #include <cpuid.h>
 #include <elf.h>
@@ -94,7 +94,7 @@ static const struct cpu_component *component(const struct cpu_layout *l, uint32_
 	return NULL;
 }
 
-ssize_t cpu_get_xstate(const struct tracee *t, uint8_t *buf)
+ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf)
 {
 	struct iovec iov = {buf, XSTATE_MAX};
 
@@ -165,7 +165,7 @@ int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, c
 	return 0;
 }
 
-int cpu_set_xstate(const struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from)
+int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from)
 {
 	uint8_t buf[XSTATE_MAX];
 	struct cpu_layout here;
@@ -183,44 +183,7 @@ int cpu_set_xstate(const struct tracee *t, const uint8_t *state, size_t n, const
 	return ptrace(PTRACE_SETREGSET, t->pid, (void *)NT_X86_XSTATE, &iov) == -1 ? -errno : 0;
 }
 
-/* PTRACE_GET_RSEQ_CONFIGURATION, linux/ptrace.h since 5.13. */
-#define GET_RSEQ_CONFIGURATION_ 0x420f
-struct rseq_configuration_ {
-	uint64_t ptr;
-	uint32_t len, signature, flags, pad;
-};
-
-int cpu_get_rseq(struct tracee *t, struct cpu_rseq *ret)
+const char *cpu_xstate_confines(const uint8_t *state, size_t n)
 {
-	struct rseq_configuration_ c = {0};
-
-	*ret = (struct cpu_rseq){0};
-	if (ptrace(GET_RSEQ_CONFIGURATION_, t->pid, (void *)sizeof(c), &c) == -1)
-		return errno == EIO ? 0 : -errno; /* a kernel without rseq */
-	*ret = (struct cpu_rseq){.ptr = c.ptr, .len = c.len, .sig = c.signature};
-	return 0;
-}
-
-int cpu_rseq_abort(struct tracee *t, const struct cpu_rseq *rseq, struct user_regs_struct *regs)
-{
-	struct { /* struct rseq_cs, linux/rseq.h */
-		uint32_t version, flags;
-		uint64_t start_ip, post_commit_offset, abort_ip;
-	} cs;
-	uint64_t section = 0, zero = 0;
-	int r;
-
-	if (!rseq->ptr)
-		return 0;
-	r = tracee_read(t, rseq->ptr + 8, &section, sizeof(section));
-	if (r < 0 || !section)
-		return r;
-	r = tracee_read(t, section, &cs, sizeof(cs));
-	if (r < 0)
-		return r;
-	if (regs->rip - cs.start_ip >= cs.post_commit_offset)
-		return 0;
-	regs->rip = cs.abort_ip;
-	/* The kernel would clear it as well when it aborts the section. */
-	return tracee_write(t, rseq->ptr + 8, &zero, sizeof(zero));
+	return NULL;
 }

@@ -3,9 +3,10 @@
 #include "detour.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <string.h>
 
-#include "vdso.h"
+#include "../vdso.h"
 
 #define NUMBER 5 /* bytes of the mov, with which a trampoline begins */
 #define CALL_AT (NUMBER + 13) /* in a trampoline */
@@ -176,14 +177,14 @@ uint64_t detour_to_site(const struct detour *d, uint64_t ip)
 	return lacks_number(d, ip) ? d->site.at : d->call + (detour_to_call(d, ip) - d->trampoline.at - CALL_AT);
 }
 
-void detour_hide(const struct detour *d, struct user_regs_struct *regs)
+void detour_hide(const struct detour *d, struct regs *regs)
 {
 	regs->rip = detour_to_site(d, regs->rip);
 	if (regs->rip == d->call + 2)
 		regs->rcx = regs->rip;
 }
 
-bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct window *table)
+bool detour_leave_stub(struct regs *regs, uint64_t stub, struct window *table)
 {
 	const struct window_marks *m = &window_stub_marks;
 	uint64_t at = regs->rip - stub;
@@ -203,7 +204,7 @@ bool detour_leave_stub(struct user_regs_struct *regs, uint64_t stub, struct wind
 		}
 		if (done)
 			regs->rax = (uint64_t)w->result;
-		__atomic_store_n(&w->busy, 0, __ATOMIC_RELEASE);
+		atomic_store_explicit(&w->busy, 0, memory_order_release);
 	}
 	regs->rip = regs->rcx + (done ? 2 : 0);
 	return true;

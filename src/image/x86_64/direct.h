@@ -3,18 +3,10 @@
 #ifndef GODWIT_IMAGE_X86_64_DIRECT_H
 #define GODWIT_IMAGE_X86_64_DIRECT_H
 
-#include <stdbool.h>
 #include <stdint.h>
-#include <sys/user.h>
+#include "regs.h"
 
 #define DIRECT_STUB_AT 0x600
-
-/* Of vdso_clock.direct */
-enum direct_gate {
-	DIRECT_GATE_CLOSED,
-	DIRECT_GATE_OPEN,
-	DIRECT_GATE_ARRIVING, /* open, but a buffer to read into may still be on its way from home */
-};
 
 /* The call as the program made it. It lies below the red zone, where no handler's frame is put meanwhile. */
 struct direct_saved {
@@ -30,8 +22,8 @@ extern const struct direct_marks {
 bool direct_has_saved(uint64_t ip, uint64_t stub); /* does a thread that stands there need what it has saved? */
 /* Has its call succeeded, with a result that the stub has not passed yet? With a negative one it counts as not begun.
  */
-bool direct_has_result(const struct user_regs_struct *regs, uint64_t stub);
+bool direct_has_result(const struct regs *regs, uint64_t stub);
 /* A thread that stands in the stub goes back to its trampoline, its call done or not begun. False: it is not there. */
-bool direct_leave_stub(struct user_regs_struct *regs, uint64_t stub, const struct direct_saved *saved);
+bool direct_leave_stub(struct regs *regs, uint64_t stub, const struct direct_saved *saved);
 
 #endif

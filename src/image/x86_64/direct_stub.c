@@ -9,10 +9,13 @@
 #include "../../syscalls/syscalls.h"
 #include "detour.h"
 #include "regs.h"
-#include "vdso.h"
+#include "../vdso.h"
+
+#define SEVEN_BITS(a, b, c, d, e, f, g) (1 << (a) | 1 << (b) | 1 << (c) | 1 << (d) | 1 << (e) | 1 << (f) | 1 << (g))
+#define BITS_OF(numbers) SEVEN_BITS(numbers)
 
 static_assert(offsetof(struct vdso_clock, direct) == 4 && DIRECT_STUB_AT == 0x600 && WINDOW_STUB_AT == 0x800 &&
-		  DIRECT_SAVED_BELOW == 160 && SYSC_DIRECT_FDS == 1022 && SYSC_DIRECT_CALLS == 0x1e0103 &&
+		  DIRECT_SAVED_BELOW == 160 && SYSC_DIRECT_FDS == 1022 && BITS_OF(SYSC_DIRECT_CALLS) == 0x1e0103 &&
 		  DIRECT_GATE_ARRIVING == 2,
 	      "as direct.S has them");
 
@@ -21,13 +24,13 @@ bool direct_has_saved(uint64_t ip, uint64_t stub)
 	return ip - stub >= direct_stub_marks.saved && ip - stub < direct_stub_marks.on;
 }
 
-bool direct_has_result(const struct user_regs_struct *regs, uint64_t stub)
+bool direct_has_result(const struct regs *regs, uint64_t stub)
 {
 	return regs->rip - stub >= direct_stub_marks.made && regs->rip - stub < direct_stub_marks.done &&
 	       (int64_t)regs->rax >= 0;
 }
 
-bool direct_leave_stub(struct user_regs_struct *regs, uint64_t stub, const struct direct_saved *saved)
+bool direct_leave_stub(struct regs *regs, uint64_t stub, const struct direct_saved *saved)
 {
 	const struct direct_marks *m = &direct_stub_marks;
 	uint64_t at = regs->rip - stub;

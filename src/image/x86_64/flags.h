@@ -14,9 +14,8 @@
 #define FLAGS_CALL_AT 0x584 /* and one that has not */
 
 #ifndef __ASSEMBLER__
-#include <stdbool.h>
 #include <stdint.h>
-#include <sys/user.h>
+#include "regs.h"
 
 extern const uint8_t flags_code[] __attribute__((visibility("hidden")));
 extern const struct flags_marks {
@@ -25,9 +24,9 @@ extern const struct flags_marks {
 } flags_code_marks __attribute__((visibility("hidden")));
 
 /* A thread that stands in the code goes back to its trampoline, its call done or not begun. False: it is not there. */
-bool flags_leave_code(struct user_regs_struct *regs, uint64_t code);
+bool flags_leave_code(struct regs *regs, uint64_t code);
 /* Must follow whenever a thread has been taken out of that code, or of a stub behind it. */
-void flags_put_back(struct user_regs_struct *regs);
+void flags_put_back(struct regs *regs);
 #endif
 
 #endif

@@ -14,7 +14,7 @@
 
 static_assert(DIRECT_STUB_AT == 0x600, "as flags.S has it");
 
-bool flags_leave_code(struct user_regs_struct *regs, uint64_t code)
+bool flags_leave_code(struct regs *regs, uint64_t code)
 {
 	const struct flags_marks *m = &flags_code_marks;
 	uint64_t at = regs->rip - code;
@@ -30,7 +30,7 @@ bool flags_leave_code(struct user_regs_struct *regs, uint64_t code)
 	return true;
 }
 
-void flags_put_back(struct user_regs_struct *regs)
+void flags_put_back(struct regs *regs)
 {
 	uint64_t kept = regs->rip >> ADDRESS_BITS; /* lahf always sets one bit */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Frames of signal handlers; see sigframe.h. */
-#include "sigframe.h"
+/* Frames of signal handlers; see ../sigframe.h, arch/x86/kernel/signal_64.c and fpu/signal.c, psABI 3.2.2. */
+#include "../sigframe.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -54,7 +54,7 @@ static bool on_stack(const struct sigframe_stack *s, uint64_t sp)
 	return sp > s->sp && sp - s->sp <= s->size;
 }
 
-static void registers_to_frame(struct context *mc, const struct user_regs_struct *r)
+static void registers_to_frame(struct context *mc, const struct regs *r)
 {
 	*mc = (struct context){
 	    .r8 = r->r8,
@@ -80,7 +80,7 @@ static void registers_to_frame(struct context *mc, const struct user_regs_struct
 	};
 }
 
-static void registers_from_frame(struct user_regs_struct *r, const struct context *mc)
+static void registers_from_frame(struct regs *r, const struct context *mc)
 {
 	r->r8 = mc->r8;
 	r->r9 = mc->r9;
@@ -103,17 +103,9 @@ static void registers_from_frame(struct user_regs_struct *r, const struct contex
 	r->orig_rax = ~0ULL; /* no call to be made again */
 }
 
-void sigframe_cut_call(struct user_regs_struct *regs, int64_t code, uint64_t flags)
+uint64_t sigframe_return_address(const struct sigframe_action *action, uint64_t vdso_start)
 {
-	if (!code)
-		return;
-	if (code == -ERESTARTNOINTR_ || (code == -ERESTARTSYS_ && (flags & SA_RESTART))) {
-		regs->rax = regs->orig_rax;
-		regs->rip -= 2;
-	} else {
-		regs->rax = (uint64_t)-EINTR;
-	}
-	regs->orig_rax = ~0ULL;
+	return action->flags & SIGFRAME_RESTORER ? action->restorer : 0;
 }
 
 /* Completes an extended state to what stands in a frame. Returns its length; there is room for MAGIC2 behind it. */
@@ -161,10 +153,10 @@ static void initial_xstate(uint8_t *x, uint64_t keep)
 int sigframe_push(struct sigframe_context *c, const struct sigframe_signal *sig, const struct cpu_layout *home,
 		  const struct sigframe_memory *mem)
 {
-	struct user_regs_struct *r = &c->regs;
+	struct regs *r = &c->regs;
 	uint64_t sp = r->rsp - RED_ZONE, fp;
 	bool alternate = on_stack(&sig->stack, r->rsp);
-	struct frame f = {.pretcode = sig->action.restorer, .uc_flags = UC_FLAGS, .uc_stack = sig->stack};
+	struct frame f = {.pretcode = sig->back, .uc_flags = UC_FLAGS, .uc_stack = sig->stack};
 	int32_t signo;
 	size_t size;
 	int err;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Exceptions of the processor; see trap.h. */
-#include "trap.h"
+/* Exceptions of the processor; see ../trap.h. */
+#include "cpuid_trap.h"
 
 #include <string.h>
 #include <sys/mman.h>
 
+#define VSYSCALL_PAGE 0xffffffffff600000ULL
 #define ERR_WRITE 2U /* of a page fault */
 #define ERR_FETCH 16U
 #define CANONICAL_SHIFT 16 /* of four levels of page tables */
@@ -98,6 +99,11 @@ bool trap_is_portable(const siginfo_t *info, const struct sigframe_trap *t, cons
 	}
 }
 
+bool trap_is_in_kernels_page(uint64_t addr)
+{
+	return (addr & ~0xfffULL) == VSYSCALL_PAGE;
+}
+
 uint32_t trap_page_access(const struct sigframe_trap *t)
 {
 	if (t->trapno != PAGE)
@@ -126,7 +132,7 @@ unsigned trap_size_behind(const siginfo_t *info, uint64_t flags, const struct tr
 }
 
 bool trap_answer_cpuid(const siginfo_t *info, const struct trap_code *code, const struct cpu_features *shown,
-		       struct user_regs_struct *regs)
+		       struct regs *regs)
 {
 	uint32_t answer[4];
 	uint64_t end = 0;

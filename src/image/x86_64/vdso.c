@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Patching a vdso image; see vdso.h. ELF: elf(5). */
-#include "vdso.h"
+/* Patching a vdso image; see ../vdso.h. */
+#include "vdso_places.h"
 
-#include <elf.h>
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/syscall.h>
+
+#include "../image.h"
+#include "../vdso_symbols.h"
 
 /* An entry becomes: mov $nr,%eax; syscall; ret. A process is never left inside it: see vdso_place(). */
 static const struct {
@@ -68,71 +69,23 @@ static void close_rest(uint8_t *image, size_t from, size_t to)
 	memset(image + from, 0xf4, to - from);
 }
 
-static bool inside(size_t off, size_t len, size_t n)
-{
-	return off <= n && len <= n - off;
-}
-
-struct tables {
-	const Elf64_Sym *sym;
-	const char *str;
-	size_t sym_count, str_size;
-};
-
-/* The section headers of a vdso are part of its image. */
-static int find_tables(const uint8_t *image, size_t n, struct tables *t)
-{
-	const Elf64_Ehdr *eh = (const void *)image;
-	const Elf64_Shdr *sh;
-
-	if (n < sizeof(*eh) || memcmp(eh->e_ident, ELFMAG, SELFMAG) != 0 || eh->e_ident[EI_CLASS] != ELFCLASS64 ||
-	    eh->e_shentsize != sizeof(*sh) || eh->e_shoff % _Alignof(Elf64_Shdr) ||
-	    !inside(eh->e_shoff, (size_t)eh->e_shnum * sizeof(*sh), n))
-		return -EPROTO;
-	sh = (const void *)(image + eh->e_shoff);
-	for (unsigned i = 0; i < eh->e_shnum; i++) {
-		const Elf64_Shdr *str;
-
-		if (sh[i].sh_type != SHT_DYNSYM || sh[i].sh_link >= eh->e_shnum)
-			continue;
-		str = &sh[sh[i].sh_link];
-		if (sh[i].sh_offset % _Alignof(Elf64_Sym) || !inside(sh[i].sh_offset, sh[i].sh_size, n) ||
-		    !inside(str->sh_offset, str->sh_size, n) || !str->sh_size ||
-		    image[str->sh_offset + str->sh_size - 1])
-			return -EPROTO;
-		*t = (struct tables){.sym = (const void *)(image + sh[i].sh_offset),
-				     .sym_count = sh[i].sh_size / sizeof(Elf64_Sym),
-				     .str = (const char *)image + str->sh_offset,
-				     .str_size = str->sh_size};
-		return 0;
-	}
-	return -EPROTO;
-}
-
 int vdso_patch(uint8_t *image, size_t n, struct vdso_copy *c, struct err *e)
 {
-	struct tables t;
 	int count = 0;
 
-	if (find_tables(image, n, &t) < 0)
-		return err_set(e, -EPROTO, "the vdso of the home node is not understood");
-	for (size_t i = 0; i < t.sym_count; i++) {
-		const Elf64_Sym s = t.sym[i]; /* a copy, for what is patched may lie over the tables */
-		size_t room = s.st_name < t.str_size ? t.str_size - s.st_name : 0;
+	for (size_t k = 0; k < ARRAY_SIZE(functions); k++) {
+		struct vdso_range f;
+		int r = vdso_find_function(image, n, functions[k].name, &f, e);
 
-		if (ELF64_ST_TYPE(s.st_info) != STT_FUNC || s.st_shndx == SHN_UNDEF)
+		if (r < 0)
+			return r;
+		if (r == 0)
 			continue;
-		for (size_t k = 0; k < sizeof(functions) / sizeof(functions[0]); k++) {
-			const char *name = functions[k].name;
-
-			if (strlen(name) >= room || strncmp(t.str + s.st_name, name, room) != 0)
-				continue;
-			if (s.st_size < VDSO_ENTRY_SIZE || !inside(s.st_value, s.st_size, n))
-				return err_set(e, -EPROTO, "function %s of the vdso is not understood", name);
-			close_rest(image, s.st_value + VDSO_ENTRY_SIZE, s.st_value + s.st_size);
-			patch(image, s.st_value, k, c);
-			count++;
-		}
+		if (f.to - f.from < VDSO_ENTRY_SIZE)
+			return err_set(e, -EPROTO, "function %s of the vdso is not understood", functions[k].name);
+		close_rest(image, f.from + VDSO_ENTRY_SIZE, f.to);
+		patch(image, f.from, k, c);
+		count++;
 	}
 	return count;
 }
@@ -166,6 +119,31 @@ enum vdso_place vdso_stub_place(const struct vdso_copy *c, uint64_t rip, uint64_
 		return at < vdso_stub_functions[f].call + 7U ? VDSO_RESTART : VDSO_RETURN;
 	}
 	return VDSO_OUTSIDE;
+}
+
+int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct regs *regs)
+{
+	uint8_t around[2 * VDSO_ENTRY_SIZE - 1];
+	uint64_t entry;
+	enum vdso_place place = vdso_stub_place(c, regs->rip, &entry);
+	int r;
+
+	if (place == VDSO_OUTSIDE && regs->rip >= c->at && regs->rip < end) {
+		r = tracee_read(t, regs->rip - 7, around, sizeof(around));
+		if (r < 0)
+			return r;
+		place = vdso_place(around, regs->rip, &entry); /* outside: the ELF header is read as data, never run */
+	}
+	if (place == VDSO_OUTSIDE)
+		return 0;
+	if (place == VDSO_RETURN && ((int64_t)regs->orig_rax < 0 || !image_is_restart((int64_t)regs->rax))) {
+		r = tracee_read(t, regs->rsp, &regs->rip, sizeof(regs->rip));
+		regs->rsp += sizeof(regs->rip);
+		return r;
+	}
+	regs->orig_rax = REG_NO_CALL;
+	regs->rip = entry;
+	return 0;
 }
 
 uint64_t vdso_stub_call(const struct vdso_copy *c)

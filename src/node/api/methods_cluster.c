@@ -215,6 +215,8 @@ static json_t *node_json(struct node *n, const struct policy_node_view *v)
 		      (int)(self ? helpers_guests(n) : e->guests), "stay", !!(e->state & POLICY_STAY), "blocked",
 		      !!(e->state & POLICY_BLOCK), "version", json_text(self ? GODWIT_VERSION : e->version), "age_ms",
 		      (json_int_t)(self ? 0 : ((int64_t)clock_mono_ns() - v->said_ns) / (int64_t)NSEC_PER_MSEC));
+	if (o && (self || e->seq))
+		(void)json_object_set_new(o, "kind", json_string(machine_kind_name(policy_kind_of(e))));
 	if (o && !strcmp(state, "up"))
 		reach_json(n, p, o);
 	else if (o && p && p->trouble != PEER_FINE)

@@ -163,7 +163,7 @@ static uint64_t place_cost(struct node *n, const struct policy_node_view *v, uin
 	if (v->left || v->health == POLICY_DEAD || (p && reach_none(p)))
 		return UINT64_MAX;
 	if (v->health == POLICY_SELF ? n->leaving || n->settings.node_gatekeeper
-				     : v->node->state & (POLICY_BLOCK | POLICY_LEAVING))
+				     : v->node->state & (POLICY_BLOCK | POLICY_LEAVING | POLICY_FOREIGN))
 		return UINT64_MAX;
 	return ((uint64_t)v->expected_milli + 1000 + sent_to(n, v->node->name, now)->count * 1000) * 1000000 / power;
 }

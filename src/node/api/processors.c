@@ -16,6 +16,7 @@
 #include "node/core/node.h"
 #include "node/cluster/questions.h"
 #include "node/core/users.h"
+#include "machine.h"
 
 #define WAIT_NS NSEC_PER_SEC
 #define ROUNDING 0.05 /* three nodes of 0.66 have two */
@@ -126,6 +127,8 @@ static const char *obstacle(const struct node *n, const json_t *node, struct err
 		(void)err_set(e, -EBUSY, "%s is not up (%s)", name, text_of(node, "state"));
 	else if (json_is_false(json_object_get(node, "reachable")))
 		(void)err_set(e, -EBUSY, "%s accepts no connections", name);
+	else if (strcmp(text_of(node, "kind"), machine_kind_name(MACHINE_KIND)) != 0)
+		(void)err_set(e, -EBUSY, "%s is an %s machine", name, text_of(node, "kind"));
 	else if (is_true(node, "blocked"))
 		(void)err_set(e, -EBUSY, "%s takes no guests", name);
 	return e->code ? e->text : NULL;

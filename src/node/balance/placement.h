@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_PLACEMENT_H
 #define GODWIT_NODE_PLACEMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "policy/policy.h"
 #include "node/core/config.h"

@@ -89,13 +89,19 @@ void policy_reconfigure(struct node *n)
 	(void)policy_event(n, &ev, NULL);
 }
 
+enum machine_kind policy_kind_of(const struct policy_node *node)
+{
+	return node->state & POLICY_FOREIGN ? WIRE_STATE_KIND(node->state) : MACHINE_KIND;
+}
+
 void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to)
 {
 	*to = (struct wire_node_entry){.port = from->port,
 				       .incarnation = from->incarnation,
 				       .seq = from->seq,
 				       .age_us = from->age_us,
-				       .state = from->state & ~(uint32_t)POLICY_CUT,
+				       .state = (from->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN)) |
+						policy_kind_of(from) << WIRE_STATE_KIND_SHIFT,
 				       .cpus_milli = from->cpus_milli,
 				       .speed = from->speed,
 				       .load_milli = from->load_milli,
@@ -118,7 +124,7 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 					.incarnation = e->incarnation,
 					.seq = e->seq,
 					.age_us = e->age_us,
-					.state = e->state & ~(uint32_t)(POLICY_CUT | WIRE_STATE_NEWER),
+					.state = e->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN | WIRE_STATE_NEWER),
 					.cpus_milli = e->cpus_milli,
 					.speed = e->speed,
 					.load_milli = e->load_milli,
@@ -133,6 +139,8 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 	p = peer_find(n, ev.entry.name);
 	if (p && reach_none(p))
 		ev.entry.state |= POLICY_CUT;
+	if (WIRE_STATE_KIND(e->state) != MACHINE_KIND)
+		ev.entry.state |= POLICY_FOREIGN;
 	if (config_name_ok(ev.entry.name) && !members_removed(n, ev.entry.name))
 		(void)policy_event(n, &ev, NULL);
 	/* Its connection may lead to where it was. */

@@ -3,8 +3,8 @@
 #ifndef GODWIT_NODE_POLICY_H
 #define GODWIT_NODE_POLICY_H
 
-#include <stdbool.h>
 #include <stdint.h>
+#include "machine.h"
 #include "base/err.h"
 #include "policy/policy.h"
 #include "wire/wire.h"
@@ -37,6 +37,7 @@ void policy_second(struct node *n, uint64_t dt_ns); /* SAMPLE, PROCESS..., TICK 
 void policy_reconfigure(struct node *n);
 /* from: whose connection it came on, NULL if none; what a node says of itself is believed before what others say. */
 void policy_entry(struct node *n, const struct wire_node_entry *e, const char *from);
+enum machine_kind policy_kind_of(const struct policy_node *node);
 void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to);
 unsigned policy_reason_number(unsigned why); /* number of reasons.def for an enum policy_why */
 void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret);

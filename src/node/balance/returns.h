@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_RETURNS_H
 #define GODWIT_NODE_RETURNS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct tracked;

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_SPEED_H
 #define GODWIT_NODE_SPEED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_START_QUEUE_H
 #define GODWIT_NODE_START_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -28,7 +28,7 @@ static const char *const anywhere[] = {"192.0.2.1", "2001:db8::1"};
 #define DOCKER_ID_LETTERS 12
 #define PEERS_TRIED 16 /* whose routes are looked at */
 
-_Static_assert(ADDRESS_MAX == NODE_NAME_MAX + 1, "an address has the room of a name on the wire");
+static_assert(ADDRESS_MAX == NODE_NAME_MAX + 1, "an address has the room of a name on the wire");
 
 /* ---- texts ------------------------------------------------------------------------------------------------- */
 

@@ -7,7 +7,6 @@
 #ifndef GODWIT_NODE_ADDRESS_H
 #define GODWIT_NODE_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <jansson.h>
 #include <sys/socket.h>

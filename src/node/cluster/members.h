@@ -12,7 +12,6 @@
 #define GODWIT_NODE_MEMBERS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 #include "link/keys.h"

@@ -46,7 +46,7 @@
 
 static const char *const trouble_words[] = {"up", "unreachable", "version", "key"};
 
-_Static_assert(ARRAY_SIZE(trouble_words) == PEER_TROUBLE__MAX, "each trouble has a word");
+static_assert(ARRAY_SIZE(trouble_words) == PEER_TROUBLE__MAX, "each trouble has a word");
 
 const char *peer_trouble_word(enum peer_trouble t)
 {

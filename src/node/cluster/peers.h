@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_PEERS_H
 #define GODWIT_NODE_PEERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/buf.h"
 #include "base/err.h"

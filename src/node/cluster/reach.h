@@ -9,7 +9,6 @@
 #define GODWIT_NODE_REACH_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 #include "base/err.h"

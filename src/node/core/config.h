@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_CONFIG_H
 #define GODWIT_NODE_CONFIG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 

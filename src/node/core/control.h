@@ -10,7 +10,6 @@
 #define GODWIT_NODE_CONTROL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/err.h"

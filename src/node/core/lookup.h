@@ -8,7 +8,6 @@
 #ifndef GODWIT_NODE_LOOKUP_H
 #define GODWIT_NODE_LOOKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "node/cluster/address.h"
 

@@ -7,7 +7,6 @@
 #ifndef GODWIT_NODE_NODE_H
 #define GODWIT_NODE_NODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/buf.h"

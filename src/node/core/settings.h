@@ -7,7 +7,6 @@
 #ifndef GODWIT_NODE_SETTINGS_H
 #define GODWIT_NODE_SETTINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include "base/cleanup.h"

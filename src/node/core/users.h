@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_USERS_H
 #define GODWIT_NODE_USERS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include "base/clock.h"
 #include "base/err.h"

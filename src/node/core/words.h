@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_WORDS_H
 #define GODWIT_NODE_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include "base/cleanup.h"
 

@@ -101,6 +101,7 @@ static bool is_unused(const void *words, const char *feature)
 
 int admission_check_cpu(const struct node *n, const char *home, struct cpu_features *cpu, struct err *e)
 {
+	const struct cpu_lack *lack;
 	struct cpu_features ours;
 	const struct cpu_comparison c = {&ours, cpu, is_unused, &n->settings.guests_unused_features};
 	char names[CPU_NAMES_MAX];
@@ -131,12 +132,15 @@ int admission_check_cpu(const struct node *n, const char *home, struct cpu_featu
 				  "the CPU of %s has registers that %s lacks (%s): the C library of the process has no "
 				  "room to save them",
 				  n->name, home, names);
+	case CPU_FOREIGN:
+		return err_reason(e, REASON_NODE_CPU, -ENOTSUP, "%s is an %s machine, and %s is %s", n->name,
+				  machine_kind_name(MACHINE_KIND), home, machine_kind_name(cpu_features_kind(cpu)));
 	case CPU_UNFIT:
 		break;
 	}
-	return err_reason(e, REASON_NODE_CPU, -ENOTSUP,
-			  "the CPU of %s has no XSAVE; give a virtual machine the CPU type host, or Haswell or newer",
-			  cpu_features_suffice(&ours) ? home : n->name);
+	lack = cpu_features_lack(&ours) ?: cpu_features_lack(cpu);
+	return err_reason(e, REASON_NODE_CPU, -ENOTSUP, "the CPU of %s %s; %s",
+			  cpu_features_lack(&ours) ? n->name : home, lack->what, lack->advice);
 }
 
 /* Whoever may be in a group that is excluded counts as a member; `doubt` then says why that is not known. */

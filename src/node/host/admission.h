@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_ADMISSION_H
 #define GODWIT_NODE_ADMISSION_H
 
-#include <stdbool.h>
 #include "base/cpu_features.h"
 #include "base/err.h"
 

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_DRAIN_H
 #define GODWIT_NODE_DRAIN_H
 
-#include <stdbool.h>
 #include "base/err.h"
 
 struct node;

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_EVICT_H
 #define GODWIT_NODE_EVICT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "node/core/config.h"
 

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_GUEST_MEMORY_H
 #define GODWIT_NODE_GUEST_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "growth.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_MEMCG_EVENT_H
 #define GODWIT_NODE_MEMCG_EVENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct node;

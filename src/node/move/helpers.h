@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_HELPERS_H
 #define GODWIT_NODE_HELPERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

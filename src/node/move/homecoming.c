@@ -211,9 +211,8 @@ static uint64_t roomiest(const struct node *n, uint64_t bytes, const char *but, 
 
 	ret[0] = '\0';
 	while (!n->drained && !n->leaving && policy_node_next(n->policy, &cursor, &v)) {
-		if (v.health != POLICY_ALIVE || v.left ||
-		    v.node->state & (POLICY_BLOCK | POLICY_LEAVING | POLICY_CUT) || !strcmp(v.node->name, but) ||
-		    (s && was_tried(s, v.node->name)) || room_on(n, v.node) <= most)
+		if (v.health != POLICY_ALIVE || v.left || v.node->state & POLICY_TAKES_NONE ||
+		    !strcmp(v.node->name, but) || (s && was_tried(s, v.node->name)) || room_on(n, v.node) <= most)
 			continue;
 		most = room_on(n, v.node);
 		(void)snprintf(ret, NODE_NAME_MAX + 1, "%s", v.node->name);

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_HOMECOMING_H
 #define GODWIT_NODE_HOMECOMING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 #include "wire/wire.h"

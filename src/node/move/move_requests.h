@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_MOVE_REQUESTS_H
 #define GODWIT_NODE_MOVE_REQUESTS_H
 
-#include <stdbool.h>
 #include "wire/wire.h"
 
 struct helper;

@@ -4,7 +4,6 @@
 #define GODWIT_NODE_MOVES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 #include "wire/wire.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_RELINK_H
 #define GODWIT_NODE_RELINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include "base/err.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_ROSTER_H
 #define GODWIT_NODE_ROSTER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 #include "base/err.h"
 

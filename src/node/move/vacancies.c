@@ -105,7 +105,7 @@ static void describe(const struct node *n, const struct policy_node_view *view, 
 	v->load = (int64_t)policy_programs(is->load_milli, is->cpus_milli, is->speed);
 	v->takes = view->health == POLICY_SELF ||
 		   (sends && view->health == POLICY_ALIVE && clock_mono_ns() >= v->refused_ns &&
-		    !(is->state & (POLICY_BLOCK | POLICY_LEAVING | POLICY_CUT)));
+		    !(is->state & POLICY_TAKES_NONE));
 	if (view->health == POLICY_SELF)
 		set_home_memory(n, v);
 	else

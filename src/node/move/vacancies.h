@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_VACANCIES_H
 #define GODWIT_NODE_VACANCIES_H
 
-#include <stdbool.h>
 #include "base/err.h"
 
 struct node;

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_CALL_RATE_H
 #define GODWIT_NODE_CALL_RATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "policy/policy.h"
 #include "wire/wire.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_CHILDREN_H
 #define GODWIT_NODE_CHILDREN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop_watch;

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_CLAIMS_H
 #define GODWIT_NODE_CLAIMS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "node/core/config.h"

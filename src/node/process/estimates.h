@@ -13,7 +13,6 @@
 #ifndef GODWIT_NODE_ESTIMATES_H
 #define GODWIT_NODE_ESTIMATES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -6,7 +6,6 @@
 #ifndef GODWIT_NODE_JOB_H
 #define GODWIT_NODE_JOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

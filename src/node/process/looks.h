@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_LOOKS_H
 #define GODWIT_NODE_LOOKS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct node;

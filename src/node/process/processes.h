@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_PROCESSES_H
 #define GODWIT_NODE_PROCESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/err.h"

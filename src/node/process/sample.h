@@ -10,7 +10,6 @@
 #ifndef GODWIT_NODE_SAMPLE_H
 #define GODWIT_NODE_SAMPLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/cleanup.h"

@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_SHARED_PAGES_H
 #define GODWIT_NODE_SHARED_PAGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 

@@ -9,7 +9,6 @@
 #ifndef GODWIT_NODE_SIZES_H
 #define GODWIT_NODE_SIZES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

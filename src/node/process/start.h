@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_START_H
 #define GODWIT_NODE_START_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "policy/policy.h"
 #include "call_rate.h"

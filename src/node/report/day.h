@@ -7,7 +7,6 @@
 #define GODWIT_NODE_DAY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DAY_POINTS 96

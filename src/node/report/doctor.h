@@ -4,7 +4,6 @@
 #define GODWIT_NODE_DOCTOR_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include "base/err.h"
 

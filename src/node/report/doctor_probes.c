@@ -172,12 +172,13 @@ static void probe_clocksource(struct node *n, struct finding *f)
 
 static void probe_cpu(struct node *n, struct finding *f)
 {
+	const struct cpu_lack *lack;
 	struct cpu_features cpu;
 
 	cpu_features_here(&cpu);
-	if (!cpu_features_suffice(&cpu))
-		set_finding(f, FAIL, "give a virtual machine the CPU type host, or Haswell or newer",
-			    "the CPU has no XSAVE: no process can move");
+	lack = cpu_features_lack(&cpu);
+	if (lack)
+		set_finding(f, FAIL, lack->advice, "the CPU %s: no process can move", lack->what);
 	else if (cpu_features_can_hide())
 		set_finding(f, OK, "", "the CPU can hide its features from guests of lesser ones");
 	else

@@ -119,6 +119,10 @@ void explain_why(const struct node *n, const struct policy_reason *r, char *buf,
 	case POLICY_WHY_COST:
 		(void)snprintf(buf, cap, "moving costs it %s, and would save %s", say_us(is).s, say_us(needed).s);
 		break;
+	case POLICY_WHY_FOREIGN:
+		(void)snprintf(buf, cap, "it is an %s machine, and cannot run the programs of an %s one",
+			       machine_kind_name(policy_kind_of(v)), machine_kind_name(MACHINE_KIND));
+		break;
 	case POLICY_WHY_NODE_DEAD:
 		(void)snprintf(buf, cap, "the node has not been heard of for %s", say_us(is * 1000).s);
 		break;

@@ -10,7 +10,6 @@
 #define GODWIT_NODE_HISTORY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

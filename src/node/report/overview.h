@@ -4,7 +4,6 @@
 #define GODWIT_NODE_OVERVIEW_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/types.h>
 #include "base/err.h"
 

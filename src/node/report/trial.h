@@ -3,7 +3,6 @@
 #ifndef GODWIT_NODE_TRIAL_H
 #define GODWIT_NODE_TRIAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/err.h"

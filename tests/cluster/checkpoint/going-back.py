@@ -203,7 +203,7 @@ stage(); arrive(); print(s.acquire())'''
 
 def signalled(y: Yard) -> None:
     '''A signal that meets a checkpoint is handled once, and on the host.'''
-    with Staged(y, 'seen = []; signal.signal(signal.SIGUSR1, lambda *_: os.mkdir(f"seen{len(seen)}") or seen.append(1)); stage(); print(len(seen))') as g:
+    with Staged(y, 'seen = iter(range(99)); signal.signal(signal.SIGUSR1, lambda *_: os.mkdir(f"seen{next(seen)}")); stage(); print(next(seen))') as g:
         for i in range(60):
             y.send(f'checkpoint {g.pid}')
             y.pump(i % 10 / 10000)

@@ -239,7 +239,7 @@ def read(name):
 
 
 def home_calls():
-    found = re.findall(r'^(\d+) (\w+) home\b', read('src/syscalls/syscalls.tbl'), re.M)
+    found = re.findall(r'^(\d+) \S+ (\w+) home\b', read('src/syscalls/syscalls.tbl'), re.M)
     return [(int(nr), name) for nr, name in found if name not in NOT_TRIED]
 
 

@@ -3,7 +3,7 @@
 # check: timeout 900
 """Each program of tests/programs: not moved, and moved at random moments: the same bytes, the same code.
 
-  programs.py [--seed N] [NAME...]      GODWIT_FULL=1: moved once, and 50 times instead of 3; GODWIT_AT_ONCE=N (3) programs at once
+  programs.py [--seed N] [NAME...]      GODWIT_FULL=1: moved once, and 50 times instead of 3; GODWIT_MOVES=N: N times; GODWIT_AT_ONCE=N (3) programs at once
 """
 import difflib
 import os
@@ -13,7 +13,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
 import promises
 
-MOVES = (1, 50) if os.environ.get('GODWIT_FULL') == '1' else (3,)
+MOVES = (int(os.environ['GODWIT_MOVES']),) if 'GODWIT_MOVES' in os.environ else (1, 50) if os.environ.get('GODWIT_FULL') == '1' else (3,)
 LATER = 'ANOTHER ROUND SAYS'
 BUDGET = 120 # seconds for them; a program lasts until it has had its moves
 

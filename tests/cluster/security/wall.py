@@ -37,7 +37,7 @@ def read(path: str) -> str:
 
 def table() -> dict[int, tuple[str, bool]]:
     """Number -> name, and whether its row lets the host make it with some arguments."""
-    rows = re.findall(r'^(\d+) (\w+) (\S+).*((?:\n +\|.*)*)', read(f'{HERE}/../../../src/syscalls/syscalls.tbl'), re.M)
+    rows = re.findall(r'^(\d+) \S+ (\w+) (\S+).*((?:\n +\|.*)*)', read(f'{HERE}/../../../src/syscalls/syscalls.tbl'), re.M)
     return {int(nr): (name, bool(re.search(r'\bnative', kind + lines))) for nr, name, kind, lines in rows}
 
 

@@ -89,7 +89,7 @@ static void buf_gives_back_what_was_put_in(void **state)
 
 static void buf_copies_the_same_at_each_distance(void **state)
 {
-	static _Alignas(4096) uint8_t from[3 * 4096], to[4 * 4096];
+	static alignas(4096) uint8_t from[3 * 4096], to[4 * 4096];
 	static const size_t sizes[] = {0, 1, 2047, 2048, 2049, 4096, sizeof(from) - 1};
 
 	(void)state;

@@ -7,6 +7,6 @@ foreach t, sources : {'end' : [home / 'core/end.c'], 'link' : [home / 'core/link
     suite : 'unit', timeout : 30)
 endforeach
 # It includes the file; what it does not call, the linker drops.
-test('home-mailbox', executable('test_home_mailbox', 'test_mailbox.c', '../../../src/home/x86_64/mailbox_code.S',
+test('home-mailbox', executable('test_home_mailbox', 'test_mailbox.c', '../../../src/home/core/x86_64/mailbox_code.S', home / 'core/x86_64/mailbox_regs.c',
   c_args : '-ffunction-sections', link_args : '-Wl,--gc-sections', dependencies : [base_dep, wire_dep, syscalls_dep, cmocka_dep]),
   suite : 'unit', timeout : 30)

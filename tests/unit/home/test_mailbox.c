@@ -11,16 +11,16 @@
 #define VDSO_CALL 0x7000
 #define MASK 0x500
 
-static struct user_regs_struct now;
+static struct regs now;
 static uint64_t mask_set;
 
-int tracee_get_regs(struct tracee *t, struct user_regs_struct *ret)
+int tracee_get_regs(struct tracee *t, struct regs *ret)
 {
 	*ret = now;
 	return 0;
 }
 
-int tracee_set_regs(struct tracee *t, const struct user_regs_struct *regs)
+int tracee_set_regs(struct tracee *t, const struct regs *regs)
 {
 	now = *regs;
 	return 0;
@@ -32,9 +32,9 @@ int tracee_set_mask(struct tracee *t, uint64_t mask)
 	return 0;
 }
 
-struct user_regs_struct deputy_asleep(const struct deputy *d)
+struct regs deputy_asleep(const struct deputy *d)
 {
-	return (struct user_regs_struct){.rip = VDSO_CALL, .rax = SYS_pause};
+	return (struct regs){.rip = VDSO_CALL, .rax = SYS_pause};
 }
 
 size_t deferred_list(const struct shepherd *s, const struct owed_call **ret)
@@ -61,7 +61,7 @@ struct mailbox_row actions_question(const struct deputy *d, unsigned i)
 /* Rows: block, the call, unblock. So many are marked as made; the deputy stands `at` bytes behind their instruction. */
 static struct deputy *stopped(unsigned made, int at, int64_t rax)
 {
-	static _Alignas(IMAGE_PAGE) uint8_t memory[IMAGE_PAGE + SLOT_SIZE];
+	static alignas(IMAGE_PAGE) uint8_t memory[IMAGE_PAGE + SLOT_SIZE];
 	static struct mailbox m = {.memory = memory};
 	static struct shepherd s = {.mailbox = &m};
 	static struct deputy d;
@@ -72,11 +72,11 @@ static struct deputy *stopped(unsigned made, int at, int64_t rax)
 	slot_of(&d)->own[OWN_MASK] = MASK;
 	for (unsigned i = 0; i < made; i++)
 		slot_of(&d)->rows[i] = (struct mailbox_row){.nr = MAILBOX_MADE, .result = 40 + i};
-	now = (struct user_regs_struct){.rip = MAILBOX_AT + mailbox_marks.call + at,
-					.rbx = MAILBOX_AT + IMAGE_PAGE + offsetof(struct mailbox_slot, rows) +
-					       made * sizeof(struct mailbox_row),
-					.rax = (uint64_t)rax,
-					.orig_rax = at == SYSCALL_SIZE ? SYS_poll : REG_NO_CALL};
+	now = (struct regs){.rip = MAILBOX_AT + mailbox_marks.call + at,
+			    .rbx = MAILBOX_AT + IMAGE_PAGE + offsetof(struct mailbox_slot, rows) +
+				   made * sizeof(struct mailbox_row),
+			    .rax = (uint64_t)rax,
+			    .orig_rax = at == SYSCALL_SIZE ? SYS_poll : REG_NO_CALL};
 	mask_set = 0;
 	return &d;
 }

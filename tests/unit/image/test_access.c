@@ -24,17 +24,17 @@
 		p_;                                                                                       \
 	})
 
-static const struct user_regs_struct some = {.rax = 0x1100000001,
-					     .rbx = 0x2000,
-					     .rcx = 0x1300000003,
-					     .rbp = 0x4000,
-					     .rsp = 0x5000,
-					     .rdi = 0x6000,
-					     .r8 = 0x1700000007,
-					     .r12 = 0x8000,
-					     .r13 = 0x9000,
-					     .r15 = 0x1a0000000a,
-					     .cs = REG_CS_64BIT};
+static const struct regs some = {.rax = 0x1100000001,
+				 .rbx = 0x2000,
+				 .rcx = 0x1300000003,
+				 .rbp = 0x4000,
+				 .rsp = 0x5000,
+				 .rdi = 0x6000,
+				 .r8 = 0x1700000007,
+				 .r12 = 0x8000,
+				 .r13 = 0x9000,
+				 .r15 = 0x1a0000000a,
+				 .cs = REG_CS_64BIT};
 
 static void decodes(void **state)
 {
@@ -75,7 +75,7 @@ static void refuses(void **state)
 	    CODE(".byte 0xf0, 0x8b, 0x07"), /* a load with a lock */
 	    CODE(".byte 0x48, 0x8b, 0xc7"), /* mov %rdi, %rax */
 	    CODE("orl $1, (%%rdi)"),         CODE("lock cmpxchg16b (%%rdi)"), CODE("movups (%%rdi), %%xmm0")};
-	struct user_regs_struct steps = some;
+	struct regs steps = some;
 	struct access x;
 
 	for (size_t i = 0; i < ARRAY_SIZE(others); i++)
@@ -96,22 +96,22 @@ static uint64_t made_by(const struct access *x, uint64_t word)
 }
 
 /* Makes the instruction here, with the word at rdi, and compares. */
-#define COMPARE(text, size, word, a, c)                                                                        \
-	do {                                                                                                   \
-		struct user_regs_struct regs = {.rax = (a), .rcx = (c), .eflags = STATUS, .cs = REG_CS_64BIT}; \
-		uint64_t memory = (word), rax = (a), rcx = (c), flags = STATUS;                                \
-		struct access x;                                                                               \
-                                                                                                               \
-		__asm__ volatile("lea -128(%%rsp), %%rsp; push %2; popf; " text                                \
-				 "; pushf; pop %2; lea 128(%%rsp), %%rsp"                                      \
-				 : "+a"(rax), "+c"(rcx), "+d"(flags)                                           \
-				 : "D"(&memory)                                                                \
-				 : "memory", "cc");                                                            \
-		assert_true(access_decode(CODE(text) + 1, &regs, &x));                                         \
-		assert_true(x.bytes == (size) && memory == made_by(&x, (word)));                               \
-		access_complete(&x, (word), &regs);                                                            \
-		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);                       \
-		assert_int_equal(regs.eflags, flags &STATUS);                                                  \
+#define COMPARE(text, size, word, a, c)                                                            \
+	do {                                                                                       \
+		struct regs regs = {.rax = (a), .rcx = (c), .eflags = STATUS, .cs = REG_CS_64BIT}; \
+		uint64_t memory = (word), rax = (a), rcx = (c), flags = STATUS;                    \
+		struct access x;                                                                   \
+                                                                                                   \
+		__asm__ volatile("lea -128(%%rsp), %%rsp; push %2; popf; " text                    \
+				 "; pushf; pop %2; lea 128(%%rsp), %%rsp"                          \
+				 : "+a"(rax), "+c"(rcx), "+d"(flags)                               \
+				 : "D"(&memory)                                                    \
+				 : "memory", "cc");                                                \
+		assert_true(access_decode(CODE(text) + 1, &regs, &x));                             \
+		assert_true(x.bytes == (size) && memory == made_by(&x, (word)));                   \
+		access_complete(&x, (word), &regs);                                                \
+		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);           \
+		assert_int_equal(regs.eflags, flags &STATUS);                                      \
 	} while (0)
 
 static void completes_as_the_processor(void **state)

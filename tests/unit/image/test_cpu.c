@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "../../../src/base/clock.h"
-#include "../../../src/image/x86_64/cpu.h"
+#include "../../../src/image/cpu.h"
 
 /* Intel's processors always have PKRU in use. */
 static void test_sets_that_home_lacks(void **state)

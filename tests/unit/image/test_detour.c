@@ -25,7 +25,7 @@
 #include "../../../src/image/x86_64/detour.h"
 #include "../../../src/image/x86_64/direct.h"
 #include "../../../src/image/x86_64/flags.h"
-#include "../../../src/image/x86_64/vdso.h"
+#include "../../../src/image/vdso.h"
 
 #define FD 900 /* is not open: the kernel says EBADF */
 #define SITE 7
@@ -44,7 +44,7 @@
 static struct {
 	uint8_t code[4096]; /* the program's, and the stubs at their places */
 	struct vdso_clock clock;
-	_Alignas(WINDOW_TABLE) struct window_table table;
+	alignas(WINDOW_TABLE) struct window_table table;
 	char window[8], buffer[8];
 	struct iovec vector[4];
 	struct sigframe_action given[2]; /* the first word is a set of signals, too */
@@ -194,7 +194,7 @@ static uint64_t flags; /* of the program */
 /* Stands at the site. Each call has other arithmetic flags, so that all 64 patterns come in turn. */
 static pid_t begin_call(const struct call *c)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	pid_t pid = fork();
 
 	if (pid == 0) {
@@ -213,7 +213,7 @@ static pid_t begin_call(const struct call *c)
 }
 
 /* As the agent does at a stop. False: the thread is not on the detour. */
-static bool take_out(pid_t pid, struct user_regs_struct *regs)
+static bool take_out(pid_t pid, struct regs *regs)
 {
 	uint64_t page = (uintptr_t)m, saved[4];
 
@@ -233,7 +233,7 @@ static bool take_out(pid_t pid, struct user_regs_struct *regs)
 /* From wherever it stands, up to the trap behind the site at the latest. */
 static long end_call(pid_t pid)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 
 	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
 	if (regs.rip != d.call + 3) {
@@ -283,7 +283,7 @@ static struct window *open_window(const struct call *c)
 /* Single steps are slow, and the way out of the stubs is the same for all calls: a few go through it. */
 static bool has_arrived(pid_t pid, const struct call *c, int closed)
 {
-	uint64_t ip = ptrace(PTRACE_PEEKUSER, pid, offsetof(struct user_regs_struct, rip), 0);
+	uint64_t ip = ptrace(PTRACE_PEEKUSER, pid, offsetof(struct regs, rip), 0);
 
 	return ip == d.call + 2 || (ip == (uintptr_t)m + FLAGS_CALL_AT && (closed >= 0 || c->nr != SYS_read));
 }
@@ -294,7 +294,7 @@ static bool meet(const struct call *c, int closed, int steps)
 {
 	struct window *w = open_window(c);
 	pid_t pid = begin_call(c);
-	struct user_regs_struct regs;
+	struct regs regs;
 	int64_t at = 0, before = w->at;
 	bool inside, arrived = false;
 

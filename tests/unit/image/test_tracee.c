@@ -101,7 +101,7 @@ static void echo(void)
 
 static void test_calls_and_back(void **state)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	int64_t ret;
 
 	(void)state;
@@ -120,7 +120,7 @@ static void test_calls_and_back(void **state)
 
 static void test_memory(void **state)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	char buf[8192];
 
 	(void)state;
@@ -148,7 +148,7 @@ static int count(void *ctx, uint64_t addr, uint64_t pages)
 
 static void test_pages(void **state)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	uint64_t pages = 0, at, base = (uintptr_t)s.memory;
 	char path[40], c = 1;
 	int fd;
@@ -186,7 +186,7 @@ static void test_rseq(void **state)
 {
 	struct builder b = {.t = &s.t};
 	struct image_thread *image = calloc(1, sizeof(*image));
-	struct user_regs_struct regs;
+	struct regs regs;
 	struct cpu_rseq own;
 	struct err e;
 	int64_t v;
@@ -215,7 +215,7 @@ static void test_rseq(void **state)
 
 static void test_deadline(void **state)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	uint64_t t0 = clock_mono_ns();
 
 	(void)state;
@@ -229,7 +229,7 @@ static void test_deadline(void **state)
 /* One can look at it without taking it from whoever waits. */
 static void test_stands_before(void **state)
 {
-	struct user_regs_struct regs;
+	struct regs regs;
 	uint64_t until = SECONDS(5);
 
 	(void)state;

@@ -5,7 +5,6 @@
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -24,8 +23,8 @@
 #include <unistd.h>
 
 #include "../../../src/image/maps.h"
-#include "../../../src/image/x86_64/cpu.h"
-#include "../../../src/image/x86_64/vdso.h"
+#include "../../../src/image/cpu.h"
+#include "../../../src/image/x86_64/vdso_places.h"
 
 #define NS 1000000000ULL
 
@@ -264,7 +263,7 @@ static void test_stub_too_far(void **state)
 }
 
 /* Has the caller lost nothing that he may rely on? */
-static void assert_untouched(const struct user_regs_struct *was, const struct user_regs_struct *is)
+static void assert_untouched(const struct regs *was, const struct regs *is)
 {
 	assert_int_equal(is->rdi, was->rdi);
 	assert_int_equal(is->rsi, was->rsi);
@@ -293,7 +292,7 @@ static int is_question; /* of getrandom(), for the size of its state */
  * the function needs, or return. The numbers change after `change` instructions. Returns how many were seen. */
 static unsigned walk(pid_t pid, const struct stub *s, uint64_t f, uint64_t a0, uint64_t a1, unsigned change)
 {
-	struct user_regs_struct was, is;
+	struct regs was, is;
 	uint64_t back, again = 0;
 	unsigned n = 0;
 

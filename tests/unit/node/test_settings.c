@@ -313,7 +313,7 @@ static void units_as_people_write_them(void **state)
 
 static void long_lines(void **state)
 {
-	_Alignas(8) char text[400];
+	alignas(8) char text[400];
 	struct settings s;
 	struct told t;
 

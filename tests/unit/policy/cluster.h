@@ -6,7 +6,6 @@
 #ifndef TEST_POLICY_CLUSTER_H
 #define TEST_POLICY_CLUSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "policy/policy.h"
 

@@ -6,7 +6,6 @@
 #ifndef TEST_POLICY_NET_H
 #define TEST_POLICY_NET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include "policy/policy.h"
 

@@ -110,6 +110,24 @@ static void refusals_name_their_reason(void **state)
 
 /* ---- placement ------------------------------------------------------------------------------------------- */
 
+static void another_kind_gets_nothing(void **state)
+{
+	struct cluster *c = cluster_pair();
+	struct policy_event place = {.type = POLICY_EV_PLACE, .place.not_here = true};
+	struct policy_event entry = {.type = POLICY_EV_ENTRY, .direct = true};
+
+	cluster_run(c, 5000);
+	cluster_event(c, 0, &place);
+	assert_string_equal(c->act.a[0].place.to, "n1");
+	entry.entry = *policy_self(c->node[1].policy);
+	entry.entry.seq++;
+	entry.entry.state |= POLICY_FOREIGN;
+	cluster_event(c, 0, &entry);
+	cluster_event(c, 0, &place);
+	assert_string_not_equal(c->act.a[0].place.to, "n1");
+	cluster_free(c);
+}
+
 static void placements_spread(void **state)
 {
 	struct cluster *c = cluster_new();
@@ -505,6 +523,7 @@ int main(void)
 	    cmocka_unit_test(a_promise_counts_at_once),
 	    cmocka_unit_test(home_has_the_last_word_on_memory),
 	    cmocka_unit_test(refusals_name_their_reason),
+	    cmocka_unit_test(another_kind_gets_nothing),
 	    cmocka_unit_test(placements_spread),
 	    cmocka_unit_test(a_node_that_has_just_joined_gets_programs),
 	    cmocka_unit_test(a_node_that_has_just_started_takes_what_fits),

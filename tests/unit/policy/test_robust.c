@@ -167,7 +167,7 @@ static void random_event(struct policy_event *ev)
 		ev->place.sampled_milli = (uint32_t)number();
 		ev->place.rss = number();
 		ev->place.work_us = number();
-		__attribute__((fallthrough));
+		[[fallthrough]];
 	case POLICY_EV_PLACE:
 		ev->place.bytes = number();
 		ev->place.not_here = rnd() % 2;

@@ -39,7 +39,7 @@ def output(*command: str) -> list[str]:
     return subprocess.run(command, cwd=BUILT, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines()
 
 
-NAMES = {int(nr): name for nr, name in re.findall(r'^(\d+) (\w+)', read('src/syscalls/syscalls.tbl'), re.M)}
+NAMES = {int(nr): name for nr, name in re.findall(r'^(\d+) \S+ (\w+)', read('src/syscalls/syscalls.tbl'), re.M)}
 
 
 def allowed(program: str) -> set[str]:

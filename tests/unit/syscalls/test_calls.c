@@ -202,7 +202,7 @@ static void directories(void **state)
 {
 	struct guest *g = *state;
 	uint64_t buf = guest_alloc(g, 8192), cwd = guest_alloc(g, 4096);
-	_Alignas(8) char direct[8192];
+	alignas(8) char direct[8192];
 	char here[4096];
 	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	long n, m;

@@ -7,11 +7,11 @@
  * A trampoline lies in the unused rest of the last page of the code. musl's libc.so has no room there, which only the
  * host's log reports. After a detour, the copy of the flags in r11 may lack AC, ID, NT and TF.
  */
-#include "detours.h"
+#include "guest/stub/detours.h"
 #include "guest/loan/loans.h"
 #include "guest/memory/mappings.h"
 #include "guest/core/memory.h"
-#include "windows.h"
+#include "guest/stub/windows.h"
 #include "guest/task/family.h"
 
 #include <errno.h>
@@ -37,6 +37,11 @@ static uint64_t stub_of(const struct agent *a)
 	return a->b.copy.stub + DIRECT_STUB_AT;
 }
 
+uint64_t detours_direct_ip(const struct agent *a)
+{
+	return stub_of(a) + direct_stub_marks.made;
+}
+
 static bool write_stubs(const struct agent *a)
 {
 	return pwrite(a->memfd, flags_code, flags_code_marks.end, FLAGS_CODE_AT) == flags_code_marks.end &&
@@ -45,7 +50,7 @@ static bool write_stubs(const struct agent *a)
 }
 
 /* False: it is in neither. */
-static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct window *table)
+static bool leave_stubs(struct agent *a, struct regs *regs, struct window *table)
 {
 	struct direct_saved saved = {0};
 
@@ -61,7 +66,7 @@ static bool leave_stubs(struct agent *a, struct user_regs_struct *regs, struct w
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
-static bool leave_code(struct agent *a, struct user_regs_struct *regs, struct window *table)
+static bool leave_code(struct agent *a, struct regs *regs, struct window *table)
 {
 	if (!leave_stubs(a, regs, table) && !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
 		return false;
@@ -194,7 +199,7 @@ bool detour_returns_to(const struct agent *a, uint64_t ip)
 int detours_stopped(struct guest_thread *g)
 {
 	bool failed = g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP;
-	struct user_regs_struct regs;
+	struct regs regs;
 	struct agent *a = g->a;
 
 	/* With a fault that is still to be told it stops once more, in the same place. */
@@ -212,7 +217,7 @@ int detours_stopped(struct guest_thread *g)
 	return tracee_set_regs(&g->t, &regs);
 }
 
-void detours_hide(struct agent *a, struct user_regs_struct *regs)
+void detours_hide(struct agent *a, struct regs *regs)
 {
 	const struct detour *d;
 

@@ -6,14 +6,14 @@
  *
  * Threads and children inherit the setting. It does not travel with an image.
  */
-#include "cpu_hiding.h"
+#include "guest/task/cpu_hiding.h"
 #include "guest/signal/cpu_faults.h"
 
 #include <errno.h>
 #include <sys/syscall.h>
 
 #include "base/cpu_features.h"
-#include "image/x86_64/trap.h"
+#include "image/x86_64/cpuid_trap.h"
 
 static struct cpu_features shown; /* n is 0: all are. Children of the guest, and their agents, have the same home */
 
@@ -37,7 +37,7 @@ int cpu_hiding_prepare(struct agent *a, struct err *e)
 int cpu_hiding_stopped(struct guest_thread *g)
 {
 	struct trap_code code = {cpu_fault_code_at, g->a, 0};
-	struct user_regs_struct regs;
+	struct regs regs;
 
 	if (!shown.n || g->t.stop != TRACEE_SIGNAL || g->signal == SIGNAL_FAULT_ASKED ||
 	    tracee_get_regs(&g->t, &regs) < 0)

@@ -4,12 +4,7 @@
 #define GODWIT_IMAGE_TRAP_H
 
 #include <signal.h>
-#include <stdbool.h>
-#include "../../base/cpu_features.h"
 #include "sigframe.h"
-
-#define VSYSCALL_PAGE 0xffffffffff600000ULL /* each kernel decides by itself what is there */
-#define TRAP_SET_CPUID 0x1012 /* ARCH_SET_CPUID of arch_prctl(2) */
 
 /* The instruction, byte by byte. read() is false where it cannot be had. */
 struct trap_code {
@@ -24,8 +19,6 @@ uint32_t trap_page_access(const struct sigframe_trap *t); /* the PROT_ bit that 
 /* The size of the instruction that ends at code->ip, if it has raised this signal. 0: the one at code->ip has failed.
  */
 unsigned trap_size_behind(const siginfo_t *info, uint64_t flags, const struct trap_code *code);
-/* True: a cpuid that was made to fault has raised this signal. regs are then as if it had shown only those features. */
-bool trap_answer_cpuid(const siginfo_t *info, const struct trap_code *code, const struct cpu_features *shown,
-		       struct user_regs_struct *regs);
+bool trap_is_in_kernels_page(uint64_t addr); /* each kernel decides by itself what is there: [vsyscall] */
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The code by which a deputy makes the calls that it finds in its mailbox, and that mailbox; for ../mailbox.c. */
+/* The code by which a deputy makes the calls that it finds in its mailbox, and that mailbox; for mailbox.c. */
 #ifndef GODWIT_HOME_MAILBOX_CODE_H
 #define GODWIT_HOME_MAILBOX_CODE_H
 
-#include "image/x86_64/regs.h"
+#include "regs.h"
 
 #define MAILBOX_ROWS 63 /* a slot fills a page */
 #define MAILBOX_POSTED 1 /* of `state`; 0: all calls are made */
@@ -18,7 +18,7 @@ struct mailbox_row {
 
 /* mailbox_code.S knows where these are. */
 struct mailbox_slot {
-	uint32_t state; /* a futex */
+	_Atomic uint32_t state; /* a futex. Who changes it releases the rows, and the other acquires them */
 	int32_t pid, signal; /* who is told that all calls are made, and by what */
 	int32_t told; /* the result of that kill() */
 	uint64_t own[6]; /* for the calls' buffers */
@@ -31,18 +31,8 @@ extern const struct mailbox_marks {
 	uint16_t call, stored, end;
 } mailbox_marks;
 
-static inline void mailbox_regs(struct user_regs_struct *r, uint64_t code, uint64_t slot)
-{
-	r->rip = code;
-	r->rbp = slot;
-	r->eflags &= ~0x500UL; /* neither TF nor DF */
-	r->orig_rax = REG_NO_CALL;
-}
-
+void mailbox_regs(struct regs *r, uint64_t code, uint64_t slot); /* a task is to run it */
 /* The address of the row that a task is at, if it stands between mailbox_marks.call and mailbox_marks.stored. */
-static inline uint64_t mailbox_row_at(const struct user_regs_struct *r)
-{
-	return r->rbx;
-}
+uint64_t mailbox_row_at(const struct regs *r);
 
 #endif

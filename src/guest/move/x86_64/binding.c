@@ -3,7 +3,7 @@
  * Of home's sets of registers a host may lack only those of MPX, and it sees the fault that they cause. Home has no
  * tracer that would see one, so the host removes its own sets when the guest leaves.
  */
-#include "binding.h"
+#include "guest/move/binding.h"
 #include "guest/core/memory.h"
 
 #include "base/fault.h"
@@ -12,7 +12,7 @@
 int binding_stopped(struct guest_thread *g)
 {
 	struct sigframe_memory mem = {agent_mem_read, agent_mem_write, g->a};
-	struct user_regs_struct regs;
+	struct regs regs;
 	struct cpu_layout here;
 	int r;
 

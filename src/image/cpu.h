@@ -1,34 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What of a process depends on the CPU: its extended registers (XSAVE).
+ * What of a process depends on the CPU: its extended registers, which are all but those of regs.h.
  * Promise: they arrive component by component, wherever the target's CPU keeps each. Must not: decide whether a CPU
  * suits a process; base/cpu_features.h does.
  */
-#ifndef GODWIT_IMAGE_X86_64_CPU_H
-#define GODWIT_IMAGE_X86_64_CPU_H
+#ifndef GODWIT_IMAGE_CPU_H
+#define GODWIT_IMAGE_CPU_H
 
 #include <stdint.h>
-#include "../../base/counter.h"
-#include "../tracee.h"
-
-#define CPU_WORDS 10
-#define CPU_COMPONENTS 20
-#define XSTATE_MAX 16384
-
-struct cpu_component {
-	uint32_t id, offset, size; /* of the standard XSAVE format, CPUID leaf 0xD */
-};
-struct cpu_layout { /* travels in IMAGE_BEGIN as it is */
-	uint32_t features[CPU_WORDS];
-	uint32_t count;
-	struct cpu_component components[CPU_COMPONENTS];
-};
+#include "../base/counter.h"
+#include "tracee.h"
+#include "xstate.h"
 
 /* The CPU that this runs on. */
 void cpu_layout_here(struct cpu_layout *ret);
 
 /* Reads the extended state of a stopped task; buf has XSTATE_MAX bytes; length or -errno. */
-ssize_t cpu_get_xstate(const struct tracee *t, uint8_t *buf) _must_check_;
+ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf) _must_check_;
 /* Marks those sets of registers as unused that `to` lacks, and that a process can do without. */
 void cpu_drop_spare_sets(uint8_t *state, const struct cpu_layout *to);
 /* Brings a state of n bytes from layout `from` into layout `to`, whose size is given; the rest of it becomes zero.
@@ -40,7 +28,9 @@ size_t cpu_layout_size(const struct cpu_layout *l);
 /* Does every component lie where a state, and what a signal's frame has behind it, has room? For one from a peer. */
 bool cpu_layout_valid(const struct cpu_layout *l);
 /* Gives a stopped task the state that was read on a CPU of layout `from`. */
-int cpu_set_xstate(const struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from) _must_check_;
+int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from) _must_check_;
+/* What a thread with this state has turned on that cannot travel, as the end of a sentence: "it uses ..."; or NULL. */
+const char *cpu_xstate_confines(const uint8_t *state, size_t n);
 
 /* The restartable sequence that the task has registered (ptr 0: none), and the regs moved to its abort address when
  * they lie inside a critical section; the section's pointer in memory must then be cleared (*ret_clear = address).
@@ -51,14 +41,6 @@ struct cpu_rseq {
 };
 #define CPU_RSEQ_SECTION 32 /* bytes that tell of a critical section: struct rseq_cs */
 int cpu_get_rseq(struct tracee *t, struct cpu_rseq *ret) _must_check_;
-int cpu_rseq_abort(struct tracee *t, const struct cpu_rseq *rseq, struct user_regs_struct *regs) _must_check_;
-
-/* The counter by which time can be told without the kernel, if base/counter.h says so; not before what stands above has
- * been done. Not by x86intrin.h, which takes the compiler longer than all else that is included here. */
-static inline uint64_t cpu_counter(void)
-{
-	__builtin_ia32_lfence();
-	return __builtin_ia32_rdtsc();
-}
+int cpu_rseq_abort(struct tracee *t, const struct cpu_rseq *rseq, struct regs *regs) _must_check_;
 
 #endif

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An arm64 host cannot hide features, and takes no guest for which it would have to. */
+#include "guest/task/cpu_hiding.h"
+
+#include <errno.h>
+
+int cpu_hiding_told(const uint8_t *body, size_t n)
+{
+	return -EPROTO;
+}
+
+int cpu_hiding_prepare(struct agent *a, struct err *e)
+{
+	return 0;
+}
+
+int cpu_hiding_stopped(struct guest_thread *g)
+{
+	return 0;
+}
