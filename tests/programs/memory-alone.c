@@ -46,6 +46,7 @@ static void change(unsigned char *p)
 
 static void share(unsigned char *p)
 {
+	static unsigned char copy[PAGES * PAGE];
 	int status;
 	pid_t pid = promise_fork();
 
@@ -60,7 +61,8 @@ static void share(unsigned char *p)
 		must(usleep(500) == 0);
 	p[1] = 'p';
 	must(waitpid(pid, &status, 0) == pid);
-	say("child %#x, then %016llx", status, (unsigned long long)hash(0, p, PAGES * PAGE));
+	memcpy(copy, p, sizeof(copy)); /* the memory may have stayed at home, and each byte by itself would be a trip */
+	say("child %#x, then %016llx", status, (unsigned long long)hash(0, copy, sizeof(copy)));
 }
 
 /* Code is written in one place and runs in another, as compilers at run time do it where no memory may be both. */

@@ -68,7 +68,7 @@ class Walk:
                 return 0
             self.y.pump(0)
         raise AssertionError(f'{self.p.name}: nothing after boundary {self.n} within 60 s: {self.y.ended.get(self.p.pid)}'
-                             f'{promises.standing([self.p.pid])}')
+                             f'{promises.standing([self.p.pid], self.y.pump)}')
 
     def move(self, pid, host):
         if self.there.get(pid) == host and is_away(pid):

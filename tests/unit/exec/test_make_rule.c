@@ -42,7 +42,7 @@ static int tear_down(void **state)
 static void look(struct make_rule *r, const char *script, const char *variable)
 {
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-ec"}, (char *)(uintptr_t)script, NULL};
-	char *env[] = {(char[]){"PATH=/usr/local/bin:/usr/bin:/bin"}, (char *)(uintptr_t)variable, NULL};
+	char *env[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/bin"}, (char *)(uintptr_t)variable, NULL};
 
 	make_rule(r, argv[0], argv, env);
 }

@@ -9,26 +9,27 @@ GENERATOR, TABLE, DOCS = sys.argv[1:4]
 
 # What is wrong, text in the table, its replacement, and a word of the complaint.
 MISTAKES = [
-    ("number twice", "\n3 close ", "\n2 close ", "twice"),
-    ("name twice", "\n3 close ", "\n3 open ", "twice"),
-    ("missing number", "\n39 getpid native -", "", "no row"),
-    ("unknown number", "\n39 getpid native -", "\n39 getpid native -\n400 new native -", "outside"),
-    ("unknown class", "\n39 getpid native", "\n39 getpid foreign", "class"),
-    ("unknown restart", "\n39 getpid native -", "\n39 getpid native Q", "restart"),
-    ("unknown kind", "0 read forward S fd:moved", "0 read forward S fd:descriptor", "kind"),
+    ("number twice", "\n3 57 close ", "\n2 57 close ", "twice"),
+    ("name twice", "\n3 57 close ", "\n3 57 open ", "twice"),
+    ("number twice on arm64", "\n3 57 close ", "\n3 63 close ", "twice"),
+    ("missing number", "\n39 172 getpid native -", "", "no row"),
+    ("unknown number", "\n39 172 getpid native -", "\n39 172 getpid native -\n400 - new native -", "outside"),
+    ("unknown class", "\n39 172 getpid native", "\n39 172 getpid foreign", "class"),
+    ("unknown restart", "\n39 172 getpid native -", "\n39 172 getpid native Q", "restart"),
+    ("unknown kind", "0 63 read forward S fd:moved", "0 63 read forward S fd:descriptor", "kind"),
     ("unknown flag", "count:size ; block", "count:size ; sleep", "flags"),
     ("unknown rule", "buf:out[count]=ret", "buf:out[count]=some", "rule"),
     ("length of no argument", "buf:out[count]=ret", "buf:out[size]=ret", "no argument"),
     ("rule of no argument", "=*optlen", "=*optsize", "no argument"),
     ("unknown show", "pipefd:out[8]@ints", "pipefd:out[8]@words", "@words"),
     ("length of a list of strings", "argv:strings envp:strings@none ;", "argv:strings[argv] envp:strings@none ;", "wrong use"),
-    ("length of a value", "0 read forward S fd:moved", "0 read forward S fd:moved[4]", "neither"),
+    ("length of a value", "0 63 read forward S fd:moved", "0 63 read forward S fd:moved[4]", "neither"),
     ("condition on no argument", "| flags&0x4202f", "| flag&0x4202f", "condition"),
     ("condition that never holds", "| flags&0x4202f=0x22", "| flags&0x4200f=0x22", "never"),
     ("native case of a forwarded row", "TCGETS forward", "TCGETS native", "filter"),
     ("native_if without else", "native_if/home - addr:addr length", "native_if - addr:addr length", "ELSE"),
-    ("else without cases", "\n3 close forward", "\n3 close forward/home", "cases"),
-    ("seven arguments", "\n39 getpid native -", "\n39 getpid native - a:int b:int c:int d:int e:int f:int g:int", "six"),
+    ("else without cases", "\n3 57 close forward", "\n3 57 close forward/home", "cases"),
+    ("seven arguments", "\n39 172 getpid native -", "\n39 172 getpid native - a:int b:int c:int d:int e:int f:int g:int", "six"),
 ]
 
 
