@@ -3,6 +3,7 @@
 #
 # The balancer parts ranks that compute for long between their messages, and leaves those together that would lose apart.
 # It also gives up on a process that keeps coming home for its shared memory.
+# check: alone
 set -u
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "$0")/../../lib/lib.sh" ranks.sh
