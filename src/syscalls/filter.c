@@ -294,8 +294,8 @@ static int emit_direct(struct program *p)
 	const uint8_t tests = 8;
 	int r = 0;
 
-	for (uint8_t left = ARRAY_SIZE(calls); r == 0 && left--;)
-		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, calls[left], left, left ? 0 : tests);
+	for (int left = (int)ARRAY_SIZE(calls) - 1; r == 0 && left >= 0; left--)
+		r = emit(p, BPF_JMP | BPF_JEQ | BPF_K, calls[left], (uint8_t)left, left ? 0 : tests);
 	if (r == 0)
 		r = emit_equals(p, offsetof(struct seccomp_data, instruction_pointer), p->f.direct_ip, 3);
 	if (r == 0)

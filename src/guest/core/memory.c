@@ -12,6 +12,7 @@
 #include "link.h"
 #include "guest/memory/mappings.h"
 #include "guest/move/postcopy.h"
+#include "guest/task/family.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -173,13 +174,17 @@ static bool allows_access(struct agent *a, uint64_t addr, size_t n, uint32_t pro
 	return true;
 }
 
-/* Where the kernel is older than that, only memory that cannot even be read is found. */
+/* For a kernel that answers no query about a mapping. The byte is written back only if nobody can change it meanwhile;
+ * otherwise only memory that cannot even be read is found. */
 static bool seems_writable(struct agent *a, uint64_t addr, size_t n)
 {
 	uint64_t last = addr + n - 1;
 	uint8_t byte;
 
-	return make_present(a, last, 1) == 0 && tracee_read_allowed(main_tracee(a), last, &byte, 1) == 0;
+	if (make_present(a, last, 1) < 0 || tracee_read_allowed(main_tracee(a), last, &byte, 1) < 0)
+		return false;
+	return a->threads_n > 1 || !family_has_memory_alone(a) ||
+	       tracee_write_allowed(main_tracee(a), last, &byte, 1) == 0;
 }
 
 int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret)

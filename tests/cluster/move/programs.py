@@ -15,7 +15,7 @@ import promises
 
 MOVES = (int(os.environ['GODWIT_MOVES']),) if 'GODWIT_MOVES' in os.environ else (1, 50) if os.environ.get('GODWIT_FULL') == '1' else (3,)
 LATER = 'ANOTHER ROUND SAYS'
-BUDGET = 120 # seconds for them; a program lasts until it has had its moves
+BUDGET = 30 * MOVES[0] if MOVES[0] > 4 else 120 # seconds for them; a program lasts until it has had its moves
 
 
 def move_some(y, p, rng, wanted, refusals):
