@@ -55,6 +55,8 @@ static void round_(void)
 	(void)pthread_barrier_wait(&together);
 	for (int i = 0; i < 3; i++)
 		must(pthread_join(t[i], NULL) == 0);
+	while (count(&known) > 1) /* a thread can be joined a moment before it is gone */
+		burn_ms(1);
 	must(pthread_barrier_destroy(&together) == 0);
 }
 

@@ -92,6 +92,13 @@ static void *thread(void *arg)
 	return NULL;
 }
 
+static bool is_alone(void)
+{
+	static char text[TEXT_MAX];
+
+	return read_all("/proc/self/status", text, 16384) > 100 && strstr(text, "\nThreads:\t1\n");
+}
+
 static pthread_barrier_t all;
 
 static void *begin(void *arg)
@@ -113,6 +120,8 @@ static void round_(void)
 	(void)begin((void *)(uintptr_t)333);
 	for (int i = 0; i < 3; i++)
 		must(pthread_join(t[i], NULL) == 0);
+	while (!is_alone()) /* a thread can be joined a moment before it is gone */
+		burn_ms(1);
 	must(pthread_barrier_destroy(&all) == 0);
 	say("whole texts");
 }
