@@ -13,7 +13,15 @@ import subprocess
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 CACHE = pathlib.Path(os.environ.get('GODWIT_CACHE') or pathlib.Path.home() / '.cache/godwit') / 'arm64'
-KERNELS = {'6.1': ('bookworm', 'linux-image-cloud-arm64'), '6.12': ('trixie', 'linux-image-cloud-arm64'), '6.12-16k': ('trixie', 'linux-image-arm64-16k')}
+# With SVE and pointer authentication. The architecture's own cipher for pointers is emulated very slowly.
+RICH = 'max,pauth-impdef=on,sme=off'
+# Release and package of the kernel, and the processor.
+MACHINES = {
+    '6.1': ('bookworm', 'linux-image-cloud-arm64', RICH),
+    '6.12': ('trixie', 'linux-image-cloud-arm64', RICH),
+    '6.12-a76': ('trixie', 'linux-image-cloud-arm64', 'cortex-a76'),
+    '6.12-16k': ('trixie', 'linux-image-arm64-16k', RICH),
+}
 MODULES = ['virtio_pci', 'virtio_blk', 'virtio_net', 'crc32c_generic', 'ext4', 'veth', 'bridge', 'fuse']
 PACKAGES = ['base-files', 'base-passwd', 'bash', 'coreutils', 'dash', 'diffutils', 'findutils', 'grep', 'iproute2', 'libc-bin', 'libcap-ng0', 'libinih1',
             'libjansson4', 'libncursesw6', 'libseccomp2', 'make', 'mount', 'procps', 'python3', 'sed', 'util-linux', 'xz-utils']
@@ -80,13 +88,12 @@ def make_initrd(kernel: pathlib.Path, line: str, folder: pathlib.Path) -> pathli
     return initrd
 
 
-def command(version: str, disk: pathlib.Path, line: str, folder: pathlib.Path, tap: str | None = None) -> list[str]:
+def command(machine: str, disk: pathlib.Path, line: str, folder: pathlib.Path, tap: str | None = None) -> list[str]:
     """What boots the machine. Its console is the standard output."""
-    release, package = KERNELS[version]
-    kernel = fetch(f'linux-{version}', release, package, 'busybox-static')
+    release, package, cpu = MACHINES[machine]
+    kernel = fetch(f'{release}-{package}', release, package, 'busybox-static')
     network = ['-netdev', f'tap,id=net,ifname={tap},script=no,downscript=no', '-device', 'virtio-net-pci,netdev=net,romfile='] if tap else []
-    # The architecture's own cipher for pointers is emulated very slowly.
-    return ['qemu-system-aarch64', '-M', 'virt', '-cpu', 'max,pauth-impdef=on,sme=off', '-smp', '2', '-m', '3G', '-nodefaults', '-display', 'none',
+    return ['qemu-system-aarch64', '-M', 'virt', '-cpu', cpu, '-smp', '2', '-m', '3G', '-nodefaults', '-display', 'none',
             '-serial', 'stdio', '-no-reboot', '-kernel', str(next(kernel.glob('boot/vmlinuz-*'))), '-initrd', str(make_initrd(kernel, line, folder)),
             '-append', 'quiet loglevel=1 console=ttyAMA0 panic=-1 mitigations=off nowatchdog cryptomgr.notests',
             '-drive', f'file={disk},format=raw,if=virtio,snapshot=on,cache=unsafe', *network]

@@ -17,22 +17,24 @@ import emulator
 
 NATIVE, BUILD = emulator.TOP / 'build', emulator.TOP / 'build-arm64'
 BOTH = '6.1', '6.12'
-# Name, kernels, what the machine runs, seconds. With @ it runs beside tests/arm64/mixed.sh.
+PROGRAMS = 'GODWIT_MOVES=20 tests/cluster/move/programs.py'
+# Name, machines, what the machine runs, seconds. With @ it runs beside tests/arm64/mixed.sh.
 CASES = [
     ('cluster', BOTH, 'tests/arm64/cluster.sh', 1800),
     ('mixed', ['6.12'], '@tests/arm64/node.sh 10.81.0.2 serve', 900),
     ('large-pages', ['6.12-16k'], 'tests/arm64/large-pages.sh', 600),
     ('checkpoints', BOTH, 'tests/cluster/checkpoint/going-back.py guest-killed restart-block previous-host child signalled', 1800),
-    ('programs', BOTH, 'GODWIT_MOVES=20 tests/cluster/move/programs.py', 4 * 3600),
+    ('registers', ['6.12'], f'{PROGRAMS} call-registers signed-pointers vectors signal-nested threads forks', 1800),
+    ('programs', ['6.1', '6.12-a76'], PROGRAMS, 4 * 3600),
 ]
 # Whatever ends us ends the machine, and its network.
 APART = ['setpriv', '--pdeathsig', 'KILL', 'unshare', '--net', '--mount', '--pid', '--uts', '--fork', '--kill-child', '--mount-proc']
 
 
-def run_case(kernel: str, disk: pathlib.Path, line: str, seconds: int, log: pathlib.Path) -> str:
+def run_case(machine: str, disk: pathlib.Path, line: str, seconds: int, log: pathlib.Path) -> str:
     """Returns what is wrong."""
     beside = [str(emulator.TOP / 'tests/arm64/mixed.sh')] if line.startswith('@') else []
-    command = emulator.command(kernel, disk, line.lstrip('@'), disk.parent, tap='arm' if beside else None)
+    command = emulator.command(machine, disk, line.lstrip('@'), disk.parent, tap='arm' if beside else None)
     with open(log, 'wb') as f:
         try:
             code = subprocess.run([*APART, *beside, *command], stdin=subprocess.DEVNULL, stdout=f, stderr=f, timeout=seconds,
@@ -46,7 +48,7 @@ def run_case(kernel: str, disk: pathlib.Path, line: str, seconds: int, log: path
 
 
 def main() -> int:
-    cases = {f'{name}-{kernel}': (kernel, line, seconds) for name, kernels, line, seconds in CASES for kernel in kernels}
+    cases = {f'{name}-{machine}': (machine, line, seconds) for name, machines, line, seconds in CASES for machine in machines}
     p = argparse.ArgumentParser(prog='./check arm64', description=__doc__.splitlines()[0])
     p.add_argument('words', nargs='*', metavar='CASE', help=f'only those whose name begins like this: {" ".join(cases)}')
     words = p.parse_args().words
@@ -59,8 +61,8 @@ def main() -> int:
         os.chmod(folder, 0o755)
         disk = emulator.make_disk(BUILD, pathlib.Path(folder))
         for name in wanted:
-            (kernel, line, seconds), log, began = cases[name], BUILD / f'check/{name}.log', time.monotonic()
-            wrong = run_case(kernel, disk, line, seconds, log)
+            (machine, line, seconds), log, began = cases[name], BUILD / f'check/{name}.log', time.monotonic()
+            wrong = run_case(machine, disk, line, seconds, log)
             print(f'{"FAIL" if wrong else "ok":4} arm64/{name} {time.monotonic() - began:.0f} s' + (f' [{wrong}]' if wrong else ''), flush=True)
             if wrong:
                 failed += 1
