@@ -150,8 +150,10 @@ static bool holds_end(struct tracee *t)
 
 int tracee_interrupt(struct tracee *t)
 {
-	int r = request(PTRACE_INTERRUPT, t, 0, 0);
+	int r;
 
+	stop_note_interrupt(t);
+	r = request(PTRACE_INTERRUPT, t, 0, 0);
 	t->asked |= r == 0;
 	return r;
 }

@@ -50,7 +50,9 @@ static void step(int which, int64_t v)
 
 static void round_(void)
 {
-	for (int i = 0; i < 3000; i++) {
+	uint64_t end = now_ns() + 5 * NS; /* some of these are trips, which an emulator makes slowly */
+
+	for (int i = 0; i < 3000 && now_ns() < end; i++) {
 		int64_t a = i & 1 ? vdso(CLOCK_MONOTONIC) : raw(CLOCK_MONOTONIC);
 		int64_t t = (int64_t)time(NULL), d = day();
 

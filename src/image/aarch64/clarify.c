@@ -113,9 +113,10 @@ static int recall_call(struct tracee *t, struct regs *regs)
 
 	if (has_frame(t, regs, regs->sp))
 		return 0;
-	r = stop_last_argument(t->pid, &first);
-	if (r == 0)
-		r = ask_for_stack(t, regs, &stack);
+	r = stop_ended_argument(t, regs, &first);
+	if (r <= 0)
+		return r;
+	r = ask_for_stack(t, regs, &stack);
 	if (r < 0 || (stack.size && has_frame(t, regs, stack.sp + stack.size)))
 		return r;
 	regs->call = regs->x[8];

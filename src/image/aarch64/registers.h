@@ -22,7 +22,11 @@ static inline bool regs_restart(const struct regs *r)
 	return r->call != REG_NO_CALL && image_is_restart((int64_t)r->x[0]);
 }
 
-/* The first argument of the last call that the task has made; it stands at TRACEE_EVENT or TRACEE_GROUP. */
+/* The first argument of the last call that the task has made; it stands at TRACEE_EVENT or TRACEE_GROUP. Newer
+ * kernels give x0 instead. */
 int stop_last_argument(pid_t pid, uint64_t *ret) _must_check_;
+/* The same if that call has ended with these registers, whose x0 is its result. 1; 0: nobody knows it any more. */
+int stop_ended_argument(struct tracee *t, const struct regs *r, uint64_t *ret) _must_check_;
+int stop_put_call(pid_t pid, uint64_t nr) _must_check_;
 
 #endif

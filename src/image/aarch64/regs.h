@@ -20,7 +20,14 @@ struct regs { /* travels in IMAGE_THREAD as it is; it begins as NT_PRSTATUS does
 	uint64_t lent; /* not 0: these are its tracer's, for a call that would destroy its SVE registers */
 };
 
-/* What a tracer has to remember of a task's stops; only stop.c and clarify.c look into it. */
+/* The call in which a task slept just before it was interrupted; first_argument.c. */
+struct stop_glimpse {
+	bool asleep;
+	uint64_t call, args[6], sp, pc;
+	uint64_t sleeps, transfers; /* how many it had begun, and how many reads and writes it had ended */
+};
+
+/* What a tracer has to remember of a task's stops; only this folder looks into it. */
 struct stop_memory {
 	enum { STOP_AMID_SIGNALS, STOP_AT_ENTRY, STOP_AT_EXIT, STOP_WITHIN_CALL } place;
 	enum {
@@ -35,6 +42,7 @@ struct stop_memory {
 	bool guessed; /* the last restart code that was found comes from the table */
 	bool compat; /* a 32-bit task, whose registers we leave alone */
 	uint64_t restart_at; /* at this instruction the kernel may still mean to restart a call */
+	struct stop_glimpse glimpse;
 	bool keeps_vectors;
 	struct vectors vectors;
 };

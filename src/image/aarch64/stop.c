@@ -17,15 +17,12 @@
 
 #include <elf.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <linux/futex.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <sys/ptrace.h>
 #include <sys/uio.h>
 #include <time.h>
 
-#include "../../base/file.h"
 #include "../../syscalls/syscalls.h"
 
 #define GENERAL offsetof(struct regs, tls) /* bytes of NT_PRSTATUS */
@@ -51,23 +48,9 @@ bool stop_is_call_instruction(pid_t pid, uint64_t addr)
 	return memcmp((const char *)&words + (addr & 4), SYSCALL_CODE, SYSCALL_SIZE) == 0;
 }
 
-static int put_call(pid_t pid, uint64_t nr)
+int stop_put_call(pid_t pid, uint64_t nr)
 {
 	return regset_put(pid, NT_ARM_SYSTEM_CALL, &(int){(int)nr}, sizeof(int));
-}
-
-/* The kernel still has it, and /proc shows it of any task that seems to be in a call: lib/syscall.c. */
-int stop_last_argument(pid_t pid, uint64_t *ret)
-{
-	char path[40], text[256];
-	int r = put_call(pid, SYS_getpid), restored;
-
-	if (r < 0)
-		return r;
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", pid);
-	r = file_read_small(path, text, sizeof(text)) > 0 && sscanf(text, "%*d %" SCNx64, ret) == 1 ? 0 : -EIO;
-	restored = put_call(pid, REG_NO_CALL);
-	return restored < 0 ? restored : r;
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------- */
@@ -149,8 +132,11 @@ static int interpret_amid_signals(struct tracee *t, struct regs *r)
 		r->call = m->known.call;
 		r->first = m->known.first;
 	} else if (unwatched && was_cut_short(t, r)) {
-		r->call = r->x[8];
-		return stop_last_argument(t->pid, &r->first);
+		int known = stop_ended_argument(t, r, &r->first);
+
+		if (known > 0)
+			r->call = r->x[8];
+		return known < 0 ? known : 0;
 	}
 	if (regs_restart(r) && m->by_kernel)
 		m->restart_at = r->pc - SYSCALL_SIZE;
@@ -267,7 +253,7 @@ static int put_regs(struct tracee *t, const struct regs *regs)
 	if (r == 0 && raw.tls != m->known.tls)
 		r = regset_put(t->pid, NT_ARM_TLS, &raw.tls, sizeof(raw.tls));
 	if (r == 0 && m->place != STOP_AMID_SIGNALS)
-		r = put_call(t->pid, raw.call);
+		r = stop_put_call(t->pid, raw.call);
 	if (r < 0)
 		return r;
 	m->known = *regs;

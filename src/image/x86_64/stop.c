@@ -42,6 +42,10 @@ void stop_note(struct tracee *t)
 {
 }
 
+void stop_note_interrupt(struct tracee *t)
+{
+}
+
 void stop_note_resume(struct tracee *t, bool watched)
 {
 }
