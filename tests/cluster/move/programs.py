@@ -3,7 +3,8 @@
 # check: timeout 900
 """Each program of tests/programs: not moved, and moved at random moments: the same bytes, the same code.
 
-  programs.py [--seed N] [NAME...]      GODWIT_FULL=1: moved once, and 50 times instead of 3; GODWIT_MOVES=N: N times; GODWIT_AT_ONCE=N (3) programs at once
+  programs.py [--seed N] [NAME...]      GODWIT_FULL=1: moved once, and 50 times instead of 3; GODWIT_MOVES=N: N times; GODWIT_AT_ONCE=N (3) programs at once;
+                                        GODWIT_WITHOUT='NAME...': not these
 """
 import difflib
 import os
@@ -72,7 +73,7 @@ def one(y, name, rng):
 
 def run(argv):
     rng = promises.seed_of(argv)
-    names = promises.names_of(argv) or promises.all_programs()
+    names = promises.names_of(argv) or [n for n in promises.all_programs() if n not in os.environ.get('GODWIT_WITHOUT', '').split()]
     bad = promises.in_parallel(names, lambda y, name: one(y, name, promises.luck_of(rng, name)))
     assert not bad, f'{len(bad)} promises broken'
     assert len(names) > 150 or promises.names_of(argv), 'programs are missing'
