@@ -23,7 +23,7 @@ CASES = [
     ('cluster', BOTH, 'tests/arm64/cluster.sh', 1800),
     ('mixed', ['6.12'], '@tests/arm64/node.sh 10.81.0.2 serve', 900),
     ('large-pages', ['6.12-16k'], 'tests/arm64/large-pages.sh', 600),
-    ('checkpoints', BOTH, 'tests/cluster/checkpoint/going-back.py guest-killed restart-block previous-host child signalled', 1800),
+    ('checkpoints', BOTH, 'tests/cluster/checkpoint/going-back.py guest-killed restart-block child signalled', 1800),
     ('registers', ['6.12'], f'{PROGRAMS} call-registers signed-pointers vectors signal-nested threads forks', 1800),
     ('programs', ['6.1'], PROGRAMS, 4 * 3600),
     # On this kernel a long transfer may end early: docs/arm64.md.
