@@ -108,6 +108,8 @@ static int map_little_ballast(struct tracee *t, uint64_t bytes)
 	r = repeat_mapping(t, (uint64_t)at, part * IMAGE_PAGE, (uint64_t)at + size);
 	if (r == 0)
 		r = tracee_syscall(t, &v, SYS_madvise, (uint64_t)at, pages * IMAGE_PAGE, MADV_POPULATE_READ, 0, 0, 0);
+	if (r == 0) /* Linux 6.1 counts a thread's last 4 MB only once it unmaps a page: sync_mm_rss() */
+		r = tracee_syscall(t, &v, SYS_madvise, (uint64_t)at, IMAGE_PAGE, MADV_DONTNEED, 0, 0, 0);
 	return r < 0 ? r : tracee_syscall(t, &v, SYS_munmap, (uint64_t)at, size, 0, 0, 0, 0);
 }
 
