@@ -101,12 +101,9 @@ def vfork_child(y: Yard) -> None:
 
 
 def read_only_buffer(y: Yard) -> None:
-    """A host with Linux before 6.11 does not see in advance that a part of a buffer is read-only."""
+    """Without threads, a host sees in advance that the end of a buffer is read-only, also with Linux before 6.11."""
     as_at_home(answer(y, 'home', 'read_across()'), (4096, 4096))
-    if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 11):
-        as_documented(answer(y, 'h1', 'read_across()'), (-errno.EFAULT, 8192))
-    else:
-        as_at_home(answer(y, 'h1', 'read_across()'), (4096, 4096))
+    as_at_home(answer(y, 'h1', 'read_across()'), (4096, 4096))
 
 
 def protected_meanwhile(y: Yard) -> None:
