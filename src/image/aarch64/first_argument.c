@@ -3,15 +3,20 @@
  * The first argument of a call that our interrupt has ended; its result has taken that register. The kernel keeps a
  * copy, but newer ones, such as Debian's 6.12, overwrite it when a tracer makes it visible. So we also look at a task
  * just before we interrupt it. If that does not help either, the program sees the call end as after a stop signal.
- * Must not: take a call that has transferred data for an earlier one with the same other arguments.
+ * Must not: take a call on a socket, or one that has transferred data, for an earlier one with the same other
+ * arguments.
  */
 #include "../stop.h"
 #include "registers.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
 
 #include "../../base/file.h"
 #include "../../syscalls/syscalls.h"
@@ -42,22 +47,32 @@ static uint64_t count_transfers(pid_t tid)
 	return reads + writes;
 }
 
-/* The counts come first: if the task gets on meanwhile, they are too low, and the glimpse is not believed. */
-void stop_note_interrupt(struct tracee *t)
+static bool read_call(pid_t tid, struct stop_glimpse *g)
 {
-	struct stop_glimpse *g = &t->memory.glimpse;
 	uint64_t *a = g->args;
 	char text[256];
 
+	return read_task_file(tid, "syscall", text, sizeof(text)) &&
+	       sscanf(text,
+		      "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64
+		      " %" SCNx64,
+		      &g->call, a, a + 1, a + 2, a + 3, a + 4, a + 5, &g->sp, &g->pc) == 9;
+}
+
+/* A task that runs is interrupted at once, before it begins a call. The counts precede the last look: if it gets on
+ * meanwhile, they are too low, and the glimpse is not believed. */
+void stop_note_interrupt(struct tracee *t)
+{
+	struct stop_glimpse *g = &t->memory.glimpse;
+
 	if (t->stop != TRACEE_RUNNING || t->asked || t->memory.age >= KNOWN_LAST_STOP)
+		return;
+	g->asleep = read_call(t->pid, g);
+	if (!g->asleep)
 		return;
 	g->sleeps = count_sleeps(t->pid);
 	g->transfers = count_transfers(t->pid);
-	g->asleep = read_task_file(t->pid, "syscall", text, sizeof(text)) &&
-		    sscanf(text,
-			   "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64
-			   " %" SCNx64 " %" SCNx64,
-			   &g->call, a, a + 1, a + 2, a + 3, a + 4, a + 5, &g->sp, &g->pc) == 9;
+	g->asleep = read_call(t->pid, g);
 }
 
 /* /proc shows it of any task that seems to be in a call: lib/syscall.c. */
@@ -74,23 +89,57 @@ int stop_last_argument(pid_t pid, uint64_t *ret)
 	return restored < 0 ? restored : r;
 }
 
-/* Its only sleep since is this stop. */
+static bool may_have_time_limit(pid_t tid, int fd)
+{
+	char pid[16];
+	_cleanup_close_ int copy = proc_read_status(tid, "Tgid", pid, sizeof(pid)) < 0 ? -1
+										       : proc_copy_fd(atoi(pid), fd);
+	struct timeval receiving, sending;
+	socklen_t n = sizeof(struct timeval);
+
+	return getsockopt(copy, SOL_SOCKET, SO_RCVTIMEO, &receiving, &n) < 0 ||
+	       getsockopt(copy, SOL_SOCKET, SO_SNDTIMEO, &sending, &n) < 0 || timerisset(&receiving) ||
+	       timerisset(&sending);
+}
+
+/* Only a socket with a time limit gives EINTR. A loop over several may just have gone on to the next one. */
+static bool may_be_other_socket(pid_t tid, uint64_t first)
+{
+	_cleanup_closedir_ DIR *dir = NULL;
+	char path[40];
+
+	if (first > INT32_MAX || proc_fd_type(tid, (int)first) != S_IFSOCK)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
+	dir = opendir(path);
+	for (const struct dirent *d; dir && (d = readdir(dir));) {
+		int fd = atoi(d->d_name);
+
+		if (d->d_name[0] != '.' && fd != (int)first && proc_fd_type(tid, fd) == S_IFSOCK &&
+		    may_have_time_limit(tid, fd))
+			return true;
+	}
+	return !dir;
+}
+
 static bool is_glimpsed_call(const struct stop_glimpse *g, pid_t tid, const struct regs *r)
 {
 	unsigned transfers = g->call == SYS_sendfile || g->call == SYS_copy_file_range ? 2 : 1;
 
-	return g->asleep && g->call == r->x[8] && g->sp == r->sp && g->pc == r->pc &&
-	       memcmp(g->args + 1, r->x + 1, 5 * sizeof(*r->x)) == 0 && count_sleeps(tid) == g->sleeps + 1 &&
-	       ((int64_t)r->x[0] == -EINTR || count_transfers(tid) == g->transfers + transfers);
+	return g->call == r->x[8] && g->sp == r->sp && g->pc == r->pc &&
+	       memcmp(g->args + 1, r->x + 1, 5 * sizeof(*r->x)) == 0 &&
+	       ((int64_t)r->x[0] == -EINTR ? !may_be_other_socket(tid, g->args[0])
+					   : count_transfers(tid) == g->transfers + transfers);
 }
 
 int stop_ended_argument(struct tracee *t, const struct regs *r, uint64_t *ret)
 {
-	bool glimpsed = is_glimpsed_call(&t->memory.glimpse, t->pid, r);
+	struct stop_glimpse *g = &t->memory.glimpse;
+	bool slept_once = g->asleep && count_sleeps(t->pid) == g->sleeps + 1; /* at this stop */
 	int error = stop_last_argument(t->pid, ret);
 
 	if (error < 0 || *ret != r->x[0])
 		return error < 0 ? error : 1;
-	*ret = t->memory.glimpse.args[0];
-	return glimpsed;
+	*ret = g->args[0];
+	return slept_once && is_glimpsed_call(g, t->pid, r);
 }
