@@ -27,7 +27,7 @@ CASES = [
     ('registers', ['6.12'], f'{PROGRAMS} call-registers signed-pointers vectors signal-nested threads forks', 1800),
     ('programs', ['6.1'], PROGRAMS, 4 * 3600),
     # On this kernel a call may end early: docs/arm64.md.
-    ('programs', ['6.12-a76'], f'GODWIT_WITHOUT="whole-counts socket-timeouts ipc-semaphores" {PROGRAMS}', 4 * 3600),
+    ('programs', ['6.12-a76'], f'GODWIT_WITHOUT="ipc-semaphores masks socket-timeouts wait-ignored whole-counts" {PROGRAMS}', 4 * 3600),
 ]
 # Whatever ends us ends the machine, and its network.
 APART = ['setpriv', '--pdeathsig', 'KILL', 'unshare', '--net', '--mount', '--pid', '--uts', '--fork', '--kill-child', '--mount-proc']

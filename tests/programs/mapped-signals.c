@@ -16,6 +16,7 @@
 #define PAGE 4096UL
 #define PAGES 16UL
 #define TURNS 120
+#define BEATS_MOST 200 /* on a slow machine, the handler would leave no time for anything else */
 
 static int fd;
 static volatile sig_atomic_t wrong, beats;
@@ -36,7 +37,8 @@ static void on_beat(int sig)
 	int e = errno;
 
 	(void)sig;
-	beats++;
+	if (++beats == BEATS_MOST && setitimer(ITIMER_REAL, &(struct itimerval){}, NULL) < 0)
+		wrong++;
 	if (!look((size_t)beats % PAGES, 1))
 		wrong++;
 	errno = e;

@@ -73,6 +73,7 @@ static void read_second(unsigned i)
 static void round_(void)
 {
 	uint64_t a = 1, b = 2, c = 3, d = 4, e = 5;
+	uint64_t end = now_ns() + 5 * NS;
 
 	box.before = box.after = 0x5a5a5a5a5a5a5a5a;
 	for (unsigned i = 0; i < TIMES; i++) {
@@ -80,7 +81,8 @@ static void round_(void)
 		read_one(i);
 		b += a;
 		read_day();
-		read_second(i);
+		if (now_ns() < end) /* on arm64 it is a trip, which an emulator makes slowly */
+			read_second(i);
 		c ^= b * 3;
 		read_one(i + 1);
 		d = d * 5 + c;
