@@ -129,6 +129,18 @@ ssize_t sock_recv_fd(int sock, void *p, size_t n, int *ret_fd)
 	return r;
 }
 
+static bool has_timeout(int sock, int name)
+{
+	struct timeval t;
+
+	return getsockopt(sock, SOL_SOCKET, name, &t, &(socklen_t){sizeof(t)}) < 0 || t.tv_sec || t.tv_usec;
+}
+
+bool sock_has_timeout(int sock)
+{
+	return has_timeout(sock, SO_RCVTIMEO) || has_timeout(sock, SO_SNDTIMEO);
+}
+
 int sock_peer_cred(int sock, pid_t *ret_pid, uid_t *ret_uid, gid_t *ret_gid)
 {
 	struct ucred cred;

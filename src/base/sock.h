@@ -41,6 +41,7 @@ ssize_t sock_send_fd(int sock, const void *p, size_t n, int fd) _must_check_;
 ssize_t sock_recv_fd(int sock, void *p, size_t n, int *ret_fd) _must_check_;
 
 int sock_peer_cred(int sock, pid_t *ret_pid, uid_t *ret_uid, gid_t *ret_gid) _must_check_;
+bool sock_has_timeout(int sock); /* for receiving or sending; true also if that cannot be found out */
 /* poll() one fd for events until the deadline; revents > 0, -ETIMEDOUT, -errno. */
 int sock_wait(int fd, short events, uint64_t deadline_ns) _must_check_;
 bool sock_has_input(int fd); /* or has ended */

@@ -16,9 +16,10 @@
 #define PAGE 4096UL
 #define PAGES 16UL
 #define TURNS 120
-#define BEATS_MOST 200 /* on a slow machine, the handler would leave no time for anything else */
+#define BEATING_NS 10000000000ULL /* under emulation, the handler leaves no time for anything else */
 
 static int fd;
+static uint64_t begun_ns;
 static volatile sig_atomic_t wrong, beats;
 
 /* Maps `n` pages from `from` on, looks, and lets them go. */
@@ -37,7 +38,7 @@ static void on_beat(int sig)
 	int e = errno;
 
 	(void)sig;
-	if (++beats == BEATS_MOST && setitimer(ITIMER_REAL, &(struct itimerval){}, NULL) < 0)
+	if (++beats >= 3 && now_ns() - begun_ns > BEATING_NS && setitimer(ITIMER_REAL, &(struct itimerval){}, NULL) < 0)
 		wrong++;
 	if (!look((size_t)beats % PAGES, 1))
 		wrong++;
@@ -58,6 +59,7 @@ static void round_(void)
 		must(write(fd, page, PAGE) == (ssize_t)PAGE);
 	}
 	wrong = beats = 0;
+	begun_ns = now_ns();
 	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &each, NULL) == 0);
 	stage = mmap(NULL, PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
 	for (int i = 0; i < TURNS || beats < 3; i++) {

@@ -32,6 +32,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/sock.h"
 
 #define ORDINARY_PAGES 16 /* pipe(7) */
 #define STREAM_BYTES (1U << 20) /* a pipe that has carried so much is enlarged, to that size */
@@ -65,13 +66,6 @@ static int option(int fd, int level, int name, int otherwise)
 	return getsockopt(fd, level, name, &value, &(socklen_t){sizeof(value)}) < 0 ? otherwise : value;
 }
 
-static bool has_timeout(int fd, int name)
-{
-	struct timeval t;
-
-	return getsockopt(fd, SOL_SOCKET, name, &t, &(socklen_t){sizeof(t)}) < 0 || t.tv_sec || t.tv_usec;
-}
-
 /* Kernel TLS reads and writes records. */
 static bool tcp_suits(int fd)
 {
@@ -100,8 +94,7 @@ static bool socket_suits(struct stream *x)
 
 	x->type = domain == AF_UNIX ? CHANNEL_UNIX : CHANNEL_TCP;
 	if (option(fd, SOL_SOCKET, SO_TYPE, 0) != SOCK_STREAM || option(fd, SOL_SOCKET, SO_RCVLOWAT, 0) != 1 ||
-	    option(fd, SOL_SOCKET, SO_PEEK_OFF, -1) >= 0 || has_timeout(fd, SO_RCVTIMEO) ||
-	    has_timeout(fd, SO_SNDTIMEO))
+	    option(fd, SOL_SOCKET, SO_PEEK_OFF, -1) >= 0 || sock_has_timeout(fd))
 		return false;
 	return domain == AF_UNIX ? unix_suits(fd) : (domain == AF_INET || domain == AF_INET6) && tcp_suits(fd);
 }

@@ -3,8 +3,7 @@
  * The first argument of a call that our interrupt has ended; its result has taken that register. The kernel keeps a
  * copy, but newer ones, such as Debian's 6.12, overwrite it when a tracer makes it visible. So we also look at a task
  * just before we interrupt it. If that does not help either, the program sees the call end as after a stop signal.
- * Must not: take a call on a socket, or one that has transferred data, for an earlier one with the same other
- * arguments.
+ * Must not: resume a call on the wrong socket, or continue a transfer on the wrong descriptor.
  */
 #include "../stop.h"
 #include "registers.h"
@@ -14,11 +13,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/time.h>
 
 #include "../../base/file.h"
+#include "../../base/sock.h"
+#include "../../base/threads.h"
 #include "../../syscalls/syscalls.h"
 
 static bool read_task_file(pid_t tid, const char *name, char *text, size_t cap)
@@ -89,20 +88,14 @@ int stop_last_argument(pid_t pid, uint64_t *ret)
 	return restored < 0 ? restored : r;
 }
 
-static bool may_have_time_limit(pid_t tid, int fd)
+static bool may_have_timeout(pid_t tid, int fd)
 {
-	char pid[16];
-	_cleanup_close_ int copy = proc_read_status(tid, "Tgid", pid, sizeof(pid)) < 0 ? -1
-										       : proc_copy_fd(atoi(pid), fd);
-	struct timeval receiving, sending;
-	socklen_t n = sizeof(struct timeval);
+	_cleanup_close_ int copy = proc_copy_fd(thread_process(tid), fd);
 
-	return getsockopt(copy, SOL_SOCKET, SO_RCVTIMEO, &receiving, &n) < 0 ||
-	       getsockopt(copy, SOL_SOCKET, SO_SNDTIMEO, &sending, &n) < 0 || timerisset(&receiving) ||
-	       timerisset(&sending);
+	return copy < 0 || sock_has_timeout(copy);
 }
 
-/* Only a socket with a time limit gives EINTR. A loop over several may just have gone on to the next one. */
+/* Only a socket with a timeout gives EINTR. A loop over several may just have gone on to the next one. */
 static bool may_be_other_socket(pid_t tid, uint64_t first)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
@@ -116,7 +109,7 @@ static bool may_be_other_socket(pid_t tid, uint64_t first)
 		int fd = atoi(d->d_name);
 
 		if (d->d_name[0] != '.' && fd != (int)first && proc_fd_type(tid, fd) == S_IFSOCK &&
-		    may_have_time_limit(tid, fd))
+		    may_have_timeout(tid, fd))
 			return true;
 	}
 	return !dir;
@@ -126,20 +119,23 @@ static bool is_glimpsed_call(const struct stop_glimpse *g, pid_t tid, const stru
 {
 	unsigned transfers = g->call == SYS_sendfile || g->call == SYS_copy_file_range ? 2 : 1;
 
-	return g->call == r->x[8] && g->sp == r->sp && g->pc == r->pc &&
-	       memcmp(g->args + 1, r->x + 1, 5 * sizeof(*r->x)) == 0 &&
-	       ((int64_t)r->x[0] == -EINTR ? !may_be_other_socket(tid, g->args[0])
-					   : count_transfers(tid) == g->transfers + transfers);
+	if (!g->asleep || g->call != r->x[8] || g->sp != r->sp || g->pc != r->pc ||
+	    memcmp(g->args + 1, r->x + 1, 5 * sizeof(*r->x)) != 0)
+		return false;
+	if (count_sleeps(tid) != g->sleeps + 1) /* this stop counts as one */
+		return false;
+	if ((int64_t)r->x[0] == -EINTR)
+		return !may_be_other_socket(tid, g->args[0]);
+	return count_transfers(tid) == g->transfers + transfers;
 }
 
 int stop_ended_argument(struct tracee *t, const struct regs *r, uint64_t *ret)
 {
 	struct stop_glimpse *g = &t->memory.glimpse;
-	bool slept_once = g->asleep && count_sleeps(t->pid) == g->sleeps + 1; /* at this stop */
 	int error = stop_last_argument(t->pid, ret);
 
 	if (error < 0 || *ret != r->x[0])
 		return error < 0 ? error : 1;
 	*ret = g->args[0];
-	return slept_once && is_glimpsed_call(g, t->pid, r);
+	return is_glimpsed_call(g, t->pid, r);
 }

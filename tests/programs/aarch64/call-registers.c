@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Promise: A call changes only x0, wherever it is made and however long it waits. The kernel hides x7 and the first
+ * Promise: A call changes only x0, wherever it is made and however long it waits. Only the timeout of epoll_pwait()
+ * may shrink. The kernel hides x7 and the first
  * argument from a tracer.
  * Proves: getppid nanosleep ppoll epoll_pwait futex
  */
 #include <errno.h>
 #include <linux/futex.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -33,10 +35,7 @@ static long call(long nr, uintptr_t a0, uintptr_t a1, uintptr_t a2, uintptr_t a3
 		after[8] = before[8];
 	if (nr == SYS_epoll_pwait && after[3] < before[3]) /* the remaining time: docs/differences.md */
 		after[3] = before[3];
-	for (unsigned k = 1; k < REGISTERS; k++) {
-		if (after[k] != before[k])
-			say("call %ld has returned %ld, and changed x%u to %#lx", nr, (long)after[0], k, after[k]);
-	}
+	must(memcmp(before + 1, after + 1, sizeof(before) - sizeof(*before)) == 0);
 	return (long)after[0];
 }
 
