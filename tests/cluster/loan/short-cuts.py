@@ -23,6 +23,7 @@ from yard import Yard  # noqa: E402
 
 MUCH = (300 if 'GODWIT_FULL' in os.environ else 30) << 20
 SOME = 8 << 20
+NOBODY = 65534
 
 
 class Pair:
@@ -84,6 +85,24 @@ def unreachable(y: Yard, kind: str) -> None:
             assert 'talks to a guest on h' in y.logged()
     finally:
         y.send('short-cuts 1')
+
+
+def stranger(y: Yard, kind: str) -> None:
+    """Another user has taken the name at which the shepherds would meet. He gets nothing, and the bytes go by way of home."""
+    with pair(y, kind) as p, socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as taken:
+        low, high = sorted(g('os.fstat(fd).st_ino') for g in (p.reader, p.writer))
+        taken.bind(f'\0godwit/channel-1/{low}-{high}'.ljust(108, '\0'))
+        os.seteuid(NOBODY)  # a peer sees who has called listen()
+        try:
+            taken.listen()
+        finally:
+            os.seteuid(0)
+        taken.settimeout(60)
+        p.carry(SOME)
+        with taken.accept()[0] as shepherd:
+            shepherd.settimeout(60)
+            assert socket.recv_fds(shepherd, 1, 1)[:2] == (b'', [])
+        assert not p.is_direct()
 
 
 def write_and_compute(p: Pair) -> int:
@@ -189,7 +208,7 @@ def each(case: Callable[[Yard, str], None], *kinds: str) -> dict[str, Callable[[
 
 
 CASES = {**each(direct), **each(unreachable, 'tcp'), **each(killed_writer), **each(lost_reader), **each(seen_and_moved), **each(told_otherwise),
-         **each(second_writer, 'pipe'), **each(restless)}
+         **each(second_writer, 'pipe'), **each(stranger, 'pipe'), **each(restless)}
 
 
 def run(argv: list[str]) -> None:
