@@ -289,6 +289,7 @@ void offers_helper_status(struct helper *h)
 		return;
 	if (first) {
 		h->arrived_ns = clock_mono_ns();
+		h->had = h->rss; /* by the next sample it may have grown */
 		log_info("guest %lld (%s) of %s has come", (long long)h->pid, h->comm, h->home);
 	}
 	if (o) {

@@ -105,6 +105,7 @@ aside processors
 echo "# without any bound, the guest that takes the host's memory goes"
 small_nodes 2
 godwit sandbox memory n1 2G
+expect_soon "home has room for both" n1 Nodes '{}' "any(x['name'] == 'n1' and x['memory'] == 2 << 30 for x in r['nodes'])"
 set_config n2 '[policy]' 'usher-percent = 0'
 away big games 220
 away growing games 1
