@@ -179,6 +179,8 @@ static int handle_frame(struct shepherd *s, const struct wire_header *h, const u
 
 		if (m->type != h->type || !(m->states >> s->state & 1))
 			continue;
+		if (m->type != WIRE_GUEST_DIED)
+			undo_note_guest_lives(s);
 		undo_note_effect(s, m->effect, wire_type_name(m->type));
 		if (!m->handler && !m->whole)
 			return 0;

@@ -15,6 +15,7 @@
 #include "home/move/postcopy.h"
 #include "home/signal/signals.h"
 #include "home/move/room.h"
+#include "home/task/threads.h"
 #include "safety.h"
 
 #include <errno.h>
@@ -77,14 +78,25 @@ static int empty_deputy(struct shepherd *s, struct err *e)
 	return r < 0 ? r : deputy_make(s, e);
 }
 
+/* One that was held after all is both here and there; the kernel keeps only one of the two. */
+static int put_signals_back(struct shepherd *s)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < s->undo->signals_n; i++)
+		r = signals_queue_anew(threads_find(s, s->undo->signals[i].tid), &s->undo->signals[i].info, false);
+	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
+		r = signals_put_back(s->threads[i]);
+	return r;
+}
+
 static int go_back(struct shepherd *s, struct err *e)
 {
 	const struct checkpoint *last = &s->checkpoints->last;
-	int r = 0;
+	int r;
 
 	loans_forget(s);
-	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
-		r = signals_put_back(s->threads[i]);
+	r = put_signals_back(s);
 	if (r == 0)
 		r = undo_take_back(s, e);
 	if (r < 0)

@@ -35,6 +35,7 @@
 #include "base/sock.h"
 
 #define SEARCH_NS (200 * NSEC_PER_MSEC) /* for other users of positions; the rest count as shared */
+#define FIRST_QUEUED 32 /* the kernel's SIGRTMIN, below that of the C library */
 #define CONSOLES 64 /* higher minors of TTY_MAJOR are serial lines */
 
 struct undo *undo_new(void)
@@ -146,6 +147,7 @@ void undo_end(struct shepherd *s)
 	free(take_ptr(u->fds));
 	maps_release(&u->files);
 	u->state = UNDO_IDLE;
+	u->signals_n = 0;
 	u->repeated = u->keeps_closed = false;
 }
 
@@ -178,6 +180,44 @@ void undo_note_effect(struct shepherd *s, enum effect effect, const char *detail
 void undo_note_repeated(struct shepherd *s)
 {
 	s->undo->repeated = undo_holds(s);
+}
+
+/* A real-time signal would lose its place in the queue, and one that the thread had blocked might wait for ever. */
+static bool can_be_given_again(const struct deputy *d, int sig)
+{
+	const struct undo *u = d->s->undo;
+
+	switch (sig) {
+	case SIGPIPE: /* the call that has raised it is made again */
+	case SIGXFSZ:
+	case SIGCONT: /* to send one of these would undo a stop or a SIGCONT that has come since */
+	case SIGTSTP:
+	case SIGTTIN:
+	case SIGTTOU:
+		return false;
+	default:
+		for (size_t i = 0; i < u->signals_n; i++) {
+			if (u->signals[i].info.si_signo == sig) /* two would become one */
+				return false;
+		}
+		return sig < FIRST_QUEUED && !(d->image_mask >> (sig - 1) & 1);
+	}
+}
+
+void undo_note_signal(struct deputy *d, const siginfo_t *info)
+{
+	struct undo *u = d->s->undo;
+
+	if (undo_holds(d->s) && u->signals_n < ARRAY_SIZE(u->signals) && can_be_given_again(d, info->si_signo))
+		u->signals[u->signals_n++] = (struct undo_signal){d->t.pid, *info};
+	else
+		undo_note_effect(d->s, EFFECT_SIGNAL, NULL);
+}
+
+void undo_note_guest_lives(struct shepherd *s)
+{
+	if (s->undo->signals_n)
+		undo_note_effect(s, EFFECT_SIGNAL, NULL);
 }
 
 bool undo_note_output(struct shepherd *s, int fd, enum effect otherwise)

@@ -3,6 +3,8 @@
 #ifndef GODWIT_HOME_UNDO_H
 #define GODWIT_HOME_UNDO_H
 
+#include <signal.h>
+
 #include "shepherd.h"
 
 enum effect {
@@ -34,6 +36,12 @@ enum undo_kind {
 	UNDO_TERMINAL,
 };
 
+/* It was handed over, and the host has said nothing since. If the host is dead, it can be given again. */
+struct undo_signal {
+	pid_t tid;
+	siginfo_t info;
+};
+
 /* Only undo.c and appends.c write it. */
 struct undo {
 	enum {
@@ -50,6 +58,8 @@ struct undo {
 	struct undo_descriptor *fds; /* by their numbers */
 	size_t fds_n;
 	struct image_maps files; /* the deputy's mappings on which the image relies */
+	struct undo_signal signals[4];
+	size_t signals_n;
 	struct appends *appends; /* NULL: it has written to no file yet */
 };
 
@@ -88,6 +98,8 @@ static inline bool undo_holds(const struct shepherd *s)
 
 void undo_note_effect(struct shepherd *s, enum effect effect, const char *detail);
 void undo_note_repeated(struct shepherd *s);
+void undo_note_signal(struct deputy *d, const siginfo_t *info); /* it is about to be handed over */
+void undo_note_guest_lives(struct shepherd *s); /* so it handles the signals that it was given */
 bool undo_note_output(struct shepherd *s, int fd, enum effect otherwise); /* that stays. False: it is an effect */
 void undo_note_seek(struct shepherd *s, int fd); /* its position is about to move */
 bool undo_before_close(struct shepherd *s, int fd); /* false: that cannot be taken back */

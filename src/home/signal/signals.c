@@ -776,7 +776,7 @@ enum arrival signals_arrived(struct deputy *d)
 		if (d->state == DEPUTY_BUSY)
 			r = call_note_result(d);
 		if (give)
-			undo_note_effect(s, EFFECT_SIGNAL, NULL);
+			undo_note_signal(d, &info);
 		if (r == 0 && give)
 			r = signals_hand_over(d);
 		if (r == 0 && give)

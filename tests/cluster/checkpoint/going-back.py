@@ -14,6 +14,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), '../../lib'))
+import asked  # noqa: E402
 import promises  # noqa: E402
 import staged  # noqa: E402
 from staged import Staged  # noqa: E402
@@ -213,6 +214,36 @@ def signalled(y: Yard) -> None:
         assert not promises.trips(y, g.p) and g.finish() == (0, b'60\n')
 
 
+def is_pending(pid: int) -> bool:
+    with open(f'/proc/{pid}/status') as f:
+        return any(int(line.split()[1], 16) for line in f if line.startswith(('SigPnd', 'ShdPnd')))
+
+
+def waits_for_events(pid: int) -> bool:
+    with open(f'/proc/{pid}/wchan') as f:
+        return f.read() in ('ep_poll', 'do_epoll_wait')
+
+
+def signalled_in_silence(y: Yard) -> None:
+    '''Signals that were sent to a dead host are handled once, after going back.'''
+    text = 'seen = []; [signal.signal(n, lambda n, _: seen.append(n)) for n in (10, 28)]; stage(); print(sorted(seen))'
+    for silence in 'heals', 'lasts':
+        with Staged(y, text) as g:
+            g.checkpoint()
+            shepherd, agent = y.helpers(g.pid)
+            os.kill(agent, signal.SIGSTOP)
+            g.until('home has read all', lambda: asked.is_stopped(agent, 'godwit-agent') and waits_for_events(shepherd))
+            for number in signal.SIGUSR1, signal.SIGWINCH:
+                os.kill(g.pid, number)
+                g.until('the deputy has taken it', lambda: not is_pending(g.pid))
+            if silence == 'heals':
+                os.kill(agent, signal.SIGCONT)
+                g.is_not_safe('signal')
+            else:
+                g.survives()
+            assert g.finish() == (0, b'[10, 28]\n')
+
+
 def lock(y: Yard) -> None:
     '''No copy of a descriptor keeps a lock.'''
     with Staged(y, "f = open('in0'); fcntl.flock(f, fcntl.LOCK_EX); stage(); f.close(); os.getsid(0); stage()", files=WORDS) as g:
@@ -293,5 +324,4 @@ def cannot_go_back(y: Yard) -> None:
 staged.main({**{f'harmless {name}': functools.partial(harmless, text=text) for name, text in HARMLESS.items()},
              **{f'on-the-way {to}': functools.partial(on_the_way, to=to) for to in ('home', 'h2')},
              **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, signalled,
-                            lock, unmount,
-                            interrupt, private, full_disk, cannot_go_back)})
+                            signalled_in_silence, lock, unmount, interrupt, private, full_disk, cannot_go_back)})

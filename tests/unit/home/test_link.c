@@ -253,6 +253,7 @@ UNUSED(void, exclusive_shm_attend, struct shepherd *s)
 	}
 NOTHING(link_replay, struct link *l)
 NOTHING(undo_note_effect, struct shepherd *s, enum effect effect, const char *detail)
+NOTHING(undo_note_guest_lives, struct shepherd *s)
 NOTHING(heartbeat_begin, struct shepherd *s)
 NOTHING(heartbeat_soon, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)
