@@ -35,6 +35,11 @@ if get_option('developer')
   add_project_arguments('-Werror', language : 'c')
 endif
 
+# Otherwise GCC warns of what would follow a null pointer that the sanitizer has reported.
+if get_option('b_sanitize').contains('undefined')
+  add_project_arguments('-fno-sanitize-recover=undefined', language : 'c')
+endif
+
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language : 'c')
 endif

@@ -9,6 +9,7 @@
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -300,7 +301,7 @@ static bool meet(const struct call *c, int closed, int steps)
 
 	for (int i = 0; i < steps && !(arrived = has_arrived(pid, c, closed)); i++) {
 		if (i == closed)
-			at = __atomic_exchange_n(&w->at, WINDOW_CLOSED, __ATOMIC_SEQ_CST);
+			at = atomic_exchange(&w->at, WINDOW_CLOSED);
 		assert_int_equal(ptrace(PTRACE_SINGLESTEP, pid, 0, 0), 0);
 		assert_int_equal(waitpid(pid, NULL, 0), pid);
 	}
