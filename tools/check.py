@@ -342,6 +342,7 @@ def tidy_tests(build):
 
 NOT_UNDER_VALGRIND = {
     'base-file': '/proc/self tells of valgrind, which this test compares with itself',
+    'fuzz-control': 'valgrind does not know the clone() it makes',
     'image-detour': 'it goes through its own code in single steps',
     'image-inspect': '/proc/self/exe is valgrind',
     'image-maps': '/proc/self tells of valgrind',
