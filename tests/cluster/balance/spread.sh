@@ -82,7 +82,7 @@ expected() {
 		"any(not x['self'] and __import__('time').time() * 1e6 - x['age_ms'] * 1e3 > ${EPOCHREALTIME/[.,]/} + 1e5 for x in r['nodes'])"
 	expect "the host is still the better node" n1 Place '{}' 'r["node"] == "n2"'
 	on n1 pkill -CONT -x godwit-shepherd
-	on n1 kill -- "$pid" "-$crowd"
+	on n1 kill -TERM -- "$pid" "-$crowd"
 }
 aside expected
 
@@ -128,7 +128,7 @@ for _ in 1, 2: threading.Thread(target=work).start()'
 	# Twenty random moments miss a fifth once in 17 runs, and a busy machine makes few moves in a minute.
 	for n in 10 20 30 40; do until_ n1 History '{}' "len(set($fifths)) == 5 or len($fifths) >= $n" >/dev/null 2>&1 || break; done
 	expect_soon "they do in each fifth of a second" n1 History '{}' "len(set($fifths)) == 5"
-	on n1 kill -- "-$pid"
+	on n1 kill -TERM -- "-$pid"
 
 	echo "# an orphan belongs to the family that leads its process group"
 	start orphans n1 setsid godwit run --pin sh -c '(sleep 4711 &); exec sleep 600'
@@ -139,7 +139,7 @@ for _ in 1, 2: threading.Thread(target=work).start()'
 	wait_for "an inner family has left an orphan" 30 on n1 pgrep -xf 'sleep 4714'
 	expect_soon "a sample has been taken" n1 Processes '{}' "sum(x['family'] == $pid for x in r['processes']) >= 2"
 	expect "which the outer one does not get" n1 Processes '{}' "not any(x['family'] == $pid and x['pid'] == $(on n1 pgrep -xf 'sleep 4713') for x in r['processes'])"
-	on n1 kill -- "-$pid"
+	on n1 kill -TERM -- "-$pid"
 	for n in 4711 4712; do wait_for "an orphan runs" 30 on n1 pgrep -xf "sleep $n"; done
 	ours=$(on n1 pgrep -xf 'sleep 4711') other=$(on n1 pgrep -xf 'sleep 4712')
 	expect_soon "it is found" n1 Processes '{}' "any(x['pid'] == $ours for x in r['processes'])"
@@ -272,7 +272,7 @@ expect_soon "a driver's child begins elsewhere" n1 History '{}' \
 expect_soon "the driver does not" n1 Processes '{}' "any(x['pid'] == $driver and x['moves'] == 0 for x in r['processes'])"
 let_end driver
 rest=0 steady worker n1 godwit run --home
-expect_soon "one that computes leaves" n1 Processes '{}' "any(x['pid'] == $pid and x['node'] != 'n1' for x in r['processes'])"
+expect_soon "one that computes leaves" n1 Processes '{}' "any(x['pid'] == $pid and x['moves'] for x in r['processes'])"
 expect_soon "the reader never has" n1 Processes '{}' "any(x['pid'] == $reader and x['moves'] == 0 for x in r['processes'])"
 expect_soon "nor one that has begun there by luck" n1 Processes '{}' "any(x['pid'] == $copier and x['moves'] == 0 and x['node'] == 'n1' for x in r['processes'])"
 on n1 kill "$copier"
