@@ -265,4 +265,7 @@ if __name__ == '__main__':
         if not shutil.which(tool):
             print(f'skipped: there is no {tool}')
             sys.exit(77)
+    if b'__asan_init' in pathlib.Path(os.environ.get('GODWIT_BUILD', TOP / 'build'), 'src/godwitd').read_bytes():
+        print("skipped: no package can depend on a compiler's sanitizer")
+        sys.exit(77)
     main()
