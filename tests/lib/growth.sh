@@ -8,7 +8,7 @@
 
 looked_at=("$@")
 GROWTH=400 # KB that a program may have more
-grep -q __asan_init "$bin/godwitd" && GROWTH=1000000 # it keeps what is freed
+sanitized && GROWTH=1000000 # it keeps what is freed
 
 # NODE PROGRAM PROCESSES DESCRIPTORS KB, for all programs of ours on these nodes
 cat >"$work/count.py" <<'END'

@@ -48,11 +48,12 @@ signal_all() { # NODE SIGNAL NAME
 	on "$1" sh -c 'for p in /proc/[0-9]*; do [ "$(cat "$p/comm")" != "$2" ] || kill -"$1" "${p#/proc/}"; done' sh "$2" "$3" 2>/dev/null
 }
 small_nodes() { # HOW MANY
-	local n=$1 i
+	local n=$1 i size
+	size=$(node_mib 400)
 	export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
 	up "$n"
 	for ((i = 1; i <= n; i++)); do
-		godwit sandbox memory "n$i" 400M || { echo "$test_name: no control group for memory here; skipped"; exit 77; }
+		godwit sandbox memory "n$i" "${size}M" || { echo "$test_name: no control group for memory here; skipped"; exit 77; }
 	done
-	expect_soon "the nodes are small" n1 Nodes '{}' "sum(x['state'] == 'up' and x['memory'] == 400 << 20 for x in r['nodes']) == $n"
+	expect_soon "the nodes are small" n1 Nodes '{}' "sum(x['state'] == 'up' and x['memory'] == $size << 20 for x in r['nodes']) == $n"
 }

@@ -28,6 +28,10 @@ declare -gA asides=() # name -> pid
 mkfifo "$work/never"
 exec 9<>"$work/never" # keeps the fifo open, so that reading it only waits
 
+sanitized() { grep -q __asan_init "$bin/godwitd"; }
+# The memory of a node that has about as much free as one of so many MiB without sanitizers.
+node_mib() { if sanitized; then echo $(($1 + 48)); else echo "$1"; fi; }
+
 last_words() { tail -v -n 30 "$dir"/n*/log 2>/dev/null; }
 
 # shellcheck disable=SC2329 # called by the trap

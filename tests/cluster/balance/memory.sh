@@ -48,11 +48,12 @@ goes() { wait_for "n2 has memory again, and the guest goes there" 30 migrate "$1
 # Else AddressSanitizer holds back as much freed memory in the daemon as the whole host has.
 export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
 up 2
-godwit sandbox memory n2 256M || { echo "memory.sh: no control group for memory here; skipped"; exit 77; }
+size=$(node_mib 256)
+godwit sandbox memory n2 "${size}M" || { echo "memory.sh: no control group for memory here; skipped"; exit 77; }
 # What is tested is the host's last resort; the policy would send growing guests away before (ushering.sh).
 on n2 sh -c 'printf "\n[policy]\nusher-percent = 0\n" >>/run/godwit-state/godwit.conf'
 call n2 NodeSet '{"action":"reload"}' || bad "the configuration of n2"
-expect_soon "n2 is small" n1 Nodes '{}' 'len(r["nodes"]) == 2 and any(x["name"] == "n2" and x["state"] == "up" and x["memory"] == 256 << 20 for x in r["nodes"])'
+expect_soon "n2 is small" n1 Nodes '{}' 'len(r["nodes"]) == 2 and any(x["name"] == "n2" and x["state"] == "up" and x["memory"] == '"$size"' << 20 for x in r["nodes"])'
 steady owner n2
 daemon=$(call n2 Status '{}' --print pid)
 has "doctor says what there is" "can hold guests to the memory that is free" "$(on n2 godwit doctor 2>&1)"
@@ -71,7 +72,7 @@ is "the kernel would take the guest first" 1000 "$(on n2 sh -c 'for p in $(cat "
 	sh "$group")"
 limit=$group/memory.limit_in_bytes
 [ -e "$limit" ] || limit=$group/memory.max
-bounded() { [ "$(cat "$limit")" -lt $((256 << 20)) ]; }
+bounded() { [ "$(cat "$limit")" -lt $((size << 20)) ]; }
 wait_for "it is bounded" 60 bounded
 has "and doctor says so" "$group" "$(on n2 godwit doctor 2>&1)"
 godwit sandbox kill n2 daemon
@@ -123,9 +124,7 @@ goes "$reader"
 # shellcheck disable=SC2016 # expanded in the node
 cached() { on n2 sh -c 'for p in $(cat "$1/cgroup.procs"); do cat /proc/$p/smaps_rollup; done' sh "$(groups)" | awk '/^LazyFree/ { n += $2 } END { exit n < 130000 }'; }
 wait_for "its agent caches them" 60 cached
-sanitized() { grep -q __asan_init "$bin/godwitd"; }
-sanitized && owners=90 || owners=130 # MiB; sanitized daemons have the difference
-grow owners n2 10 "$owners" 0.08 # for one that grew faster, the daemon would rightly make room ahead
+grow owners n2 10 130 0.08 # for one that grew faster, the daemon would rightly make room ahead
 : >"$work/owners/go"
 wait_for "the owner gets that memory" 60 grep -q grown "$work/owners/out"
 is "and the guest stays" "n2 0" "$(place n1 "$reader") $(grep -c "guest $reader .* is sent home" "$dir/n2/log")"

@@ -125,7 +125,7 @@ killed=$(cat "$tmp/a/pid")
 kill -9 "$killed"
 wait "$killed" || : # until it has ended its socket still takes connections
 # A program with sanitizers must have them before anything else.
-grep -q __asan_init "$bin/godwitd" || lies="$bin/../tests/lib/clock-lies.so"
+sanitized || lies="$bin/../tests/lib/clock-lies.so"
 LD_PRELOAD=${lies-} GODWIT_LIE="$tmp/slept" GODWIT_LIE_CLOCK=7 start_daemon "$tmp/bin" a 1 a
 call a Where "{\"pid\":$pid}" --until 'r["node"] == "c" and r["state"] == "away"'
 for n in a b c; do call $n Nodes '{}' --until 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'; done
