@@ -36,7 +36,7 @@ if get_option('developer')
 endif
 
 # Otherwise GCC warns of what would follow a null pointer that the sanitizer has reported.
-if get_option('b_sanitize').contains('undefined')
+if cc.get_id() == 'gcc' and get_option('b_sanitize').contains('undefined')
   add_project_arguments('-fno-sanitize-recover=undefined', language : 'c')
 endif
 

@@ -47,6 +47,8 @@ IDLE_LOOK, IDLE_SHARE = 0.5, 0.15  # seconds, and the share of them that counts 
 PROGRESS = {'apps': 120, 'full': 120}  # seconds between two words about what runs; the other kinds are soon over
 HEAD_LINES, TAIL_LINES = 15, 30  # of a failed test's log: the first complaint stands early, the logs of daemons at the end
 REPORT_LINES = 60
+# LeakSanitizer tries ptrace in a child, whose status it cannot get where SIGCHLD is ignored. It then looks for leaks as usual.
+NO_FINDING = re.compile(r'==\d+==(WARNING: ptrace appears to be blocked|Child exited with signal)')
 LAST_LINES = 5       # of a failed test that does not say itself what is wrong
 COMPLAINT = re.compile(r'FAIL|\S+: FAIL')  # how the tests themselves begin a line that says what is wrong
 SLOWEST = 10         # tests that the end names
@@ -465,7 +467,7 @@ class Run:
         """The beginning of what sanitizers wrote while a test ran; all of it is added to the test's log."""
         lines = []
         for name in sorted(listing(folder)):
-            lines += self.excerpt(os.path.join(folder, name), REPORT_LINES, 0)
+            lines += [line for line in self.excerpt(os.path.join(folder, name), REPORT_LINES, 0) if not NO_FINDING.match(line)]
             with open(os.path.join(folder, name), 'rb') as report, open(log, 'ab') as f:
                 shutil.copyfileobj(report, f)
         return lines[:REPORT_LINES]

@@ -7,7 +7,6 @@
 #include <linux/sched.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -91,14 +90,6 @@ void own_filter_warm(enum own_program program)
 {
 	(void)compile(program); /* own_filter_enter() tries again */
 }
-
-#ifdef SANITIZED
-/* At the end, LeakSanitizer waits for a child of its own. */
-[[gnu::destructor]] static void keep_children(void)
-{
-	(void)signal(SIGCHLD, SIG_DFL);
-}
-#endif
 
 /* Without SPEC_ALLOW, Linux before 5.16 would slow the processor down for whoever has a filter. */
 int own_filter_enter(enum own_program program, struct err *e)

@@ -50,7 +50,7 @@ signal_all() { # NODE SIGNAL NAME
 small_nodes() { # HOW MANY
 	local n=$1 i size
 	size=$(node_mib 400)
-	export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
+	spare_memory
 	up "$n"
 	for ((i = 1; i <= n; i++)); do
 		godwit sandbox memory "n$i" "${size}M" || { echo "$test_name: no control group for memory here; skipped"; exit 77; }

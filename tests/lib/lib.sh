@@ -29,6 +29,8 @@ mkfifo "$work/never"
 exec 9<>"$work/never" # keeps the fifo open, so that reading it only waits
 
 sanitized() { grep -q __asan_init "$bin/godwitd"; }
+# Else AddressSanitizer holds back as much freed memory in a daemon as a small node has.
+spare_memory() { export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1; }
 # The memory of a node that has about as much free as one of so many MiB without sanitizers.
 node_mib() { if sanitized; then echo $(($1 + 48)); else echo "$1"; fi; }
 

@@ -45,8 +45,7 @@ no_groups() { [ -z "$(groups)" ]; }
 migrate() { on n1 godwit migrate "$@"; }
 goes() { wait_for "n2 has memory again, and the guest goes there" 30 migrate "$1" n2; } # offers go by the last sample
 
-# Else AddressSanitizer holds back as much freed memory in the daemon as the whole host has.
-export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}quarantine_size_mb=1
+spare_memory
 up 2
 size=$(node_mib 256)
 godwit sandbox memory n2 "${size}M" || { echo "memory.sh: no control group for memory here; skipped"; exit 77; }

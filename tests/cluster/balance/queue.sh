@@ -7,6 +7,7 @@
 set -u
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "$0")/../../lib/lib.sh" queue.sh
+spare_memory
 
 # DIRECTORY MIB [busy]: takes that much, and keeps it until the file "stop" is there
 holds='import os, sys, threading
@@ -75,7 +76,7 @@ memory() {
 
 # The big one needs a whole node, on which a small one runs. Further small ones must not take its place.
 starving() {
-	up 1 --memory 500M
+	up 1 --memory "$(node_mib 500)M"
 	job small games 100 "" --memory 120M
 	begins small
 	job big man 1 "" --memory 400M
@@ -131,6 +132,6 @@ burst() {
 aside starving
 aside learnt
 aside processors
-aside burst
+if sanitized; then echo "no burst: helpers with sanitizers need more memory than the queue counts for them"; else aside burst; fi
 memory
 result
