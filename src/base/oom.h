@@ -7,8 +7,8 @@
  * A child inherits the score, and also the lowest score that it may give itself: that which a process with
  * CAP_SYS_RESOURCE has written last. So the protection is ended while that capability is still there.
  *
- * Guests have the score 1000. Agents, commands of `godwit exec` and hooks have no protection, and systemd-oomd may kill
- * those commands. A sandbox without CAP_SYS_RESOURCE keeps the order by giving all other processes 250.
+ * Guests and keepers come first. Agents, commands of `godwit exec` and hooks have no protection, and systemd-oomd may
+ * kill those commands. A sandbox without CAP_SYS_RESOURCE keeps the order by giving all other processes 250.
  */
 #ifndef GODWIT_BASE_OOM_H
 #define GODWIT_BASE_OOM_H
@@ -17,6 +17,7 @@
 #include "cleanup.h"
 
 #define OOM_PROTECTED (-900)
+#define OOM_FIRST 1000
 /* By this variable the launcher tells an agent its score, as the zygote of which it is a fork is protected. */
 #define OOM_VARIABLE "GODWIT_OOM_SCORE"
 

@@ -212,7 +212,7 @@ int main(int argc, char **argv)
 	int opt, r;
 
 	if (argc == 2 && !strcmp(argv[1], KEEPER_ARGUMENT))
-		return keeper_main();
+		keeper_main();
 	zygote_begin(&argc, &argv, warm);
 	log_open("godwit-shepherd", LOG_INFO_);
 	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {

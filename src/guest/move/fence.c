@@ -22,8 +22,8 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include "base/file.h"
 #include "base/log.h"
+#include "base/oom.h"
 #include "base/sock.h"
 
 #define CHILD_SOCKET 3
@@ -77,7 +77,7 @@ uid_t fence_choose_uid(void)
 static int enter_namespaces(void)
 {
 	/* When memory runs out all the same, the kernel is to take guests before anything of the machine's own. */
-	if (file_write("/proc/self/oom_score_adj", "1000", 4) < 0)
+	if (oom_set(OOM_FIRST) < 0)
 		log_debug("the guest's oom_score_adj cannot be set");
 	return unshare(CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) < 0 ? -errno : 0;
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/oom.h"
 #include "base/sock.h"
 #include "wire/wire.h"
 
@@ -66,21 +67,21 @@ static int serve(uint8_t **segment, const struct request *r)
 	return transfer(STDIN_FILENO, r->what == PUT ? POLLIN : POLLOUT, *segment + r->at % KEEPER_SEGMENT, r->bytes);
 }
 
-int keeper_main(void)
+void keeper_main(void)
 {
 	uint8_t **segments = calloc(SPILL_STORE_MAX / KEEPER_SEGMENT, sizeof(*segments));
 	pid_t pid = getpid();
 	struct request r;
 	int k = segments ? prctl(PR_SET_NAME, NAME) : -ENOMEM;
 
+	(void)!oom_set(OOM_FIRST); /* in place of the shepherd's protection: its end costs only speed */
 	if (k == 0)
 		k = transfer(STDIN_FILENO, POLLOUT, &pid, sizeof(pid));
 	while (k == 0 && transfer(STDIN_FILENO, POLLIN, &r, sizeof(r)) == 0)
 		k = r.at < SPILL_STORE_MAX && r.at % KEEPER_SEGMENT + r.bytes <= KEEPER_SEGMENT
 			? serve(&segments[r.at / KEEPER_SEGMENT], &r)
 			: -EPROTO;
-	free(segments);
-	return k < 0;
+	_exit(k < 0); /* an exit handler that needs home would bring all pages there */
 }
 
 /* ---- the shepherd ------------------------------------------------------------------------------------------------ */

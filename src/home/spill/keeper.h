@@ -15,7 +15,7 @@
 #define KEEPER_ARGUMENT "--keep-pages" /* of the shepherd's own program */
 #define KEEPER_SEGMENT (4ULL << 20) /* it has such pieces of the store whole, or not at all */
 
-int keeper_main(void);
+[[noreturn]] void keeper_main(void);
 
 /* The shepherd's side. A range lies within one segment. After an error the keeper is of no use; it ends with its
  * socket. */

@@ -170,6 +170,8 @@ def keeper(y: Yard, death: signal.Signals) -> None:
         y.send(f'keeper {g.pid} 0 0')
         g.until('there is a keeper', lambda: y.spill[g.pid][2])
         pid, = y.spill[g.pid][2]
+        with open(f'/proc/{pid}/oom_score_adj') as f:
+            assert f.read() == '1000\n', "it has its shepherd's protection"
         assert y.move(pid, 'h2')[0] == 0
         y.send(f'keeper {g.pid} {pid} {32 << 20}')
         g.until('it has its share', lambda: y.spill[g.pid][2].get(pid) == 32 << 20)
