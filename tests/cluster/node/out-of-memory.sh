@@ -42,10 +42,10 @@ is "the deputy is not" "$usual" "$(on n1 cat "/proc/$pid/oom_score_adj")"
 is "nor the agent" "$usual" "$(on n2 sh -c 'cat /proc/$(pgrep -of "^[^ ]*godwit-agent --run")/oom_score_adj')"
 is "nor a command of another node" "$usual" "$(cd / && on -u games n1 godwit exec --node n2 "$work/score" 2>&1)"
 
-# Files in memory count for no process, so the writer is smaller than any of Godwit's.
+# Files in memory count for no process, so the writer is smaller than any of Godwit's. Its buffer makes it larger than the job's shell.
 before=$(on n1 pgrep -f '^[^ ]*(godwitd|godwit-launcher|godwit-shepherd --run)' | xargs)
 # The file has no name, and goes with its writer.
-on -u games n1 timeout 60 sh -c 'exec >/dev/shm/fill; rm /dev/shm/fill; exec head -c 600M /dev/zero' 2>/dev/null
+on -u games n1 timeout 60 sh -c 'exec >/dev/shm/fill; rm /dev/shm/fill; exec dd if=/dev/zero bs=512k count=1200' 2>/dev/null
 echo "the writer has ended with status $?"
 is "all of them outlive a full memory" "$before" "$(on n1 pgrep -f '^[^ ]*(godwitd|godwit-launcher|godwit-shepherd --run)' | xargs)"
 : >"$work/stop"

@@ -52,6 +52,9 @@ PLACES = '/etc /run/godwit /usr/bin /usr/lib/NetworkManager /usr/lib/systemd /us
 def build(kind: str, folder: str, version: str = '') -> pathlib.Path:
     """The package of what is compiled already; the deb with GODWIT_FULL from a clone of the sources, as users build it."""
     tree, environment = TOP, dict(os.environ, BUILT=os.environ.get('GODWIT_BUILD', str(TOP / 'build')), VERSION=version)
+    if b'__asan_init' in pathlib.Path(environment['BUILT'], 'src/godwitd').read_bytes():
+        print("skipped: no package can depend on a compiler's sanitizer")
+        sys.exit(77)
     if os.environ.get('GODWIT_FULL') and kind == 'deb':
         tree = pathlib.Path(folder) / 'clone'
         subprocess.run(['git', 'clone', '--quiet', f'file://{TOP}', tree], check=True)
@@ -265,7 +268,4 @@ if __name__ == '__main__':
         if not shutil.which(tool):
             print(f'skipped: there is no {tool}')
             sys.exit(77)
-    if b'__asan_init' in pathlib.Path(os.environ.get('GODWIT_BUILD', TOP / 'build'), 'src/godwitd').read_bytes():
-        print("skipped: no package can depend on a compiler's sanitizer")
-        sys.exit(77)
     main()
