@@ -352,7 +352,7 @@ static int prepare_handler(struct deputy *d, struct sigframe_signal *sig, uint64
 	sig->mask = d->t.saved_mask;
 	*mask = blocked | sig->action.mask;
 	if (!(sig->action.flags & SA_NODEFER))
-		*mask |= 1ULL << (signo - 1);
+		*mask |= 1ULL << (signo - 1); /* NOLINT(clang-analyzer-core.BitwiseShift): there are 64 */
 	*mask &= ~NEVER_BLOCKED;
 	return r;
 }
