@@ -40,7 +40,7 @@ fault offer-cpu
 says "a CPU that lacks something" 3 "the CPU of n2 lacks instructions that n1 has (popcnt): the process may use them and cannot go there" migrate "$job" n2
 fault ""
 godwit sandbox memory n3 "$(node_mib 64)M" # less than the big one needs
-expect_soon "n3 has become small" n1 Nodes '{}' 'any(x["name"] == "n3" and x["memory"] < 128 << 20 for x in r["nodes"])'
+expect_soon "n3 has become small" n1 Nodes '{}' 'any(x["name"] == "n3" and x["memory"] <= '"$(node_mib 64)"' << 20 for x in r["nodes"])'
 # shellcheck disable=SC2016 # perl's own variables
 start big n1 perl -e 'my $x = "x" x 64e6; print "begins\n"; $| = 1; print ""; sleep 1 while 1'
 big=$pid
