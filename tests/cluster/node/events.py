@@ -4,7 +4,8 @@
 another address, and a power cut.
 
 Promise: an orderly event loses nothing: each program goes on, ends by its own handler when its home is switched off, and has computed what
-it computes undisturbed. What a power cut ends is told on its terminal, and by `godwit why`. GODWIT_FULL=1: 200 events; else one of each kind.
+it computes undisturbed. So does a safe guest whose host loses its power. What a power cut ends is told on its terminal, and by `godwit why`.
+GODWIT_FULL=1: 200 events; else one of each kind.
 """
 import argparse
 import contextlib
@@ -95,6 +96,13 @@ class Program:
     def where(self):
         return on(self.home, 'godwit', 'where', self.pid).stdout.strip()
 
+    def is_safe(self):
+        return json.loads(on(self.home, 'godwit', 'why', '--json', self.pid).stdout).get('safe', False)
+
+    def went_back(self):
+        """How often its terminal has said so."""
+        return self.screen().count(f'(process {self.pid}) goes back to its checkpoint, and repeats')
+
     def end(self):
         """Ends it in order. Says what is wrong with it."""
         on(self.home, 'kill', self.pid, ok=False)
@@ -110,7 +118,7 @@ class Program:
 class Machines:
     def __init__(self, names, dice):
         self.names, self.dice = names, dice
-        self.programs, self.lost, self.moves = [], 0, 0
+        self.programs, self.lost, self.saved, self.moves = [], 0, 0, 0
         self.fill()
 
     def fill(self):
@@ -193,10 +201,19 @@ class Machines:
         on(name, 'nft', 'delete table inet wall')
 
     def cut(self, name):
-        """The only one that may lose something: what was there, and what is of there."""
-        there = [p for p in self.programs if p.home != name and p.where() == name]
-        gone = there + [p for p in self.programs if p.home == name]
+        """The only one that may lose something: what was there without a checkpoint, and what is of there."""
+        guests = [(p, p.is_safe(), p.went_back()) for p in self.programs if p.home != name and p.where() == name]
         godwit('sandbox', 'kill', name, 'all')
+        there = []
+        for p, safe, times in guests:  # one that is not safe may have become so just now
+            until(f'{p.pid} of {p.home} ends or goes back', lambda p=p, times=times: p.run.poll() is not None or p.went_back() > times, PATIENCE + WAIT)
+            if p.went_back() > times:
+                self.saved += 1
+            elif safe:
+                raise Trouble(f'{p.pid} of {p.home} was safe, and has ended with {name}: {p.screen()!r}')
+            else:
+                there.append(p)
+        gone = there + [p for p in self.programs if p.home == name]
         for p in gone:
             p.run.communicate(timeout=PATIENCE + WAIT)
             if p.run.returncode != -signal.SIGKILL and p.run.returncode != 128 + signal.SIGKILL:
@@ -251,7 +268,8 @@ def main():
         godwit('sandbox', 'up', str(count))
         machines = Machines([f'n{i + 1}' for i in range(count)], dice)
         play(args.events, machines, dice)
-        print(f'{args.events} events, {machines.moves} moves ordered: orderly ones lost nothing, power cuts {machines.lost} guests, each told')
+        print(f'{args.events} events, {machines.moves} moves ordered: orderly ones lost nothing, power cuts {machines.lost} guests, each told; '
+              f'{machines.saved} went back to their checkpoints')
         status = 0
     except (Trouble, subprocess.TimeoutExpired) as e:
         print(f'FAIL {e}')
