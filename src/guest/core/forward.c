@@ -31,6 +31,8 @@ int agent_bring_home(struct agent *a, struct guest_thread *g, unsigned reason, u
 
 	if (a->maker)
 		return preexec_needs_agent(a);
+	if (a->state == AGENT_FROZEN) /* home has the image; wherever the guest goes on, it meets the reason again */
+		return 0;
 	if (g && g->t.stop == TRACEE_RUNNING)
 		r = tracee_interrupt(&g->t);
 	if (a->home_asked || r < 0)

@@ -40,6 +40,7 @@
 #define DROP_NS NSEC_PER_MSEC /* for dropping memory, and for calls afterwards */
 #define DROP_SHARE 8 /* this part of the time since the last turn is added */
 #define LOOK_MOST_NS (2 * NSEC_PER_SEC) /* between two looks at a link that searches, unless we stand still */
+#define STRAYS_MOST 1000 /* messages; a host that says more must not keep us busy */
 #define LATER_MAX ((size_t)64 << 20) /* bytes of what a host may leave to later: four million ranges */
 
 /* ---- from another host ----------------------------------------------------------------------------------------- */
@@ -53,7 +54,8 @@ void postcopy_lost(struct shepherd *s, const char *why)
 	host_lost(s, REASON_LINK_LOST, text);
 }
 
-/* Passes on what the other host has sent, which is nothing but answers. 0: there is no more at the moment. */
+/* Passes on the other host's answers. What else it says behind the image is dropped, as it is when that host keeps
+ * nothing: it is of a guest that will never run again. 0: there is no more at the moment. */
 static int pass_reply(struct shepherd *s, bool wait)
 {
 	struct link *from = s->postcopy->from;
@@ -66,8 +68,12 @@ static int pass_reply(struct shepherd *s, bool wait)
 		shepherd_recv_from(s, from, &h, &body);
 	else
 		r = link_recv(from, &h, &body, &e);
-	if (r < 0 || (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy->asked)))
-		postcopy_lost(s, r < 0 ? e.text : "it has sent what nobody asked for");
+	if (r > 0 && h.type != WIRE_POSTCOPY_REPLY && s->postcopy->strays++ < STRAYS_MOST)
+		return 1;
+	if (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy->asked))
+		r = err_set(&e, -EPROTO, "it has sent %s, which nobody asked for", wire_type_name(h.type));
+	if (r < 0)
+		postcopy_lost(s, e.text);
 	if (r == 0)
 		return 0;
 	s->postcopy->asked--;
@@ -129,7 +135,7 @@ int postcopy_keep_host(struct shepherd *s, struct link *from)
 	s->postcopy->from = from;
 	s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
 	s->postcopy->from_watch = NULL;
-	s->postcopy->asked = 0;
+	s->postcopy->asked = s->postcopy->strays = 0;
 	return postcopy_watch(s);
 }
 

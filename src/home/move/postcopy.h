@@ -24,6 +24,7 @@ struct postcopy {
 		uint64_t ns, looked_ns;
 	} search;
 	unsigned asked; /* requests to that host without an answer */
+	unsigned strays; /* messages of that host that were no answers */
 	struct speed speed; /* of what the deputy has kept */
 };
 

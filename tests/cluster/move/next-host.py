@@ -41,6 +41,14 @@ def huge(size):
     p = (c.mmap(None, size + HUGE, 3, 0x22, -1, 0) + HUGE - 1) // HUGE * HUGE
     c.madvise(p, size, mmap.MADV_HUGEPAGE)
     return filled(p, size)
+def short_file():
+    with open('short', 'wb') as f: f.write(bytes(PAGE))
+    return c.mmap(None, 2 * PAGE, 1, 2, os.open('short', os.O_RDONLY), 0)
+cue = ctypes.c_byte(1)
+def touch_on_cue(p):
+    cue.value += 1
+    while cue.value == 1: pass
+    return ctypes.string_at(p, 1)
 ''' + asked.ANSWERS
 
 
@@ -92,6 +100,32 @@ def evicted(y: Yard) -> None:
         assert g('1 + 1') == 2
 
 
+def beyond_the_end(y: Yard) -> None:
+    """Home's answer that a file lacks a page crosses the image, and the host that it leaves keeps some of its memory."""
+    def stands(pid: int, state: str) -> bool:
+        with open(f'/proc/{pid}/stat') as f:
+            return f.read().split()[2] == state
+    y.send('fault shepherd shep-laid-out:1:hold,shep-freeze-sent:1:hold')
+    with guest(y) as g:
+        y.send('fault shepherd -')
+        (shepherd, agent), there = y.helpers(g.p.pid), promises.guest_of(y, g.p.pid)
+        mapped, cue, _ = g('short_file(), ctypes.addressof(cue), huge(8 << 20)')
+        assert g(f'touch_on_cue({mapped}), setattr(cue, "value", 0)') == (b'\0', None)
+        g.begin(f'touch_on_cue({mapped} + PAGE)')
+        with open(f'/proc/{there}/mem', 'r+b', buffering=0) as memory:
+            promises.wait_until('it waits for the cue', lambda: os.pread(memory.fileno(), 1, cue) == b'\1', 60, y.pump)
+            y.send(f'move {g.p.pid} h2')
+            promises.wait_until('the shepherd stands', lambda: stands(shepherd, 'T'), 60, y.pump)
+            os.pwrite(memory.fileno(), b'\2', cue)
+        promises.wait_until('the page is asked for', lambda: not stands(there, 'R') and stands(agent, 'S'), 60, y.pump)
+        os.kill(shepherd, signal.SIGCONT)
+        promises.wait_until('the guest is frozen', lambda: stands(there, 't') and stands(shepherd, 'T'), 60, y.pump)
+        os.kill(shepherd, signal.SIGCONT)
+        code = g.p.finish(y.pump)[0]
+        assert code == -signal.SIGBUS, (code, promises.lost(y, [g.p.pid]))
+        assert result(y, g)[0] == 0
+
+
 def comes_home(y: Yard) -> None:
     with guest(y) as g:
         with asked.laying_out(y, g, 'h2'):
@@ -136,7 +170,8 @@ def huge_pages(y: Yard) -> None:
 
 def run(argv: list[str]) -> None:
     y = promises.start_yard()
-    promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in (changes, next_dies, evicted, comes_home, forks, huge_pages)])
+    cases = changes, next_dies, evicted, beyond_the_end, comes_home, forks, huge_pages
+    promises.each_case(y, [(case.__name__, lambda case=case: case(y)) for case in cases])
 
 
 promises.main(run)
