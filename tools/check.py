@@ -32,6 +32,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable, Iterable
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 UNIT_TIMEOUT = 120   # at least: a deadline is for a test that hangs, and a busy machine makes some ten times slower
@@ -643,6 +644,33 @@ def compile_for_arm64(run: Run) -> None:
         run.compile(build, 'gcc', '--cross-file', os.path.join(cross, 'cross.ini'), '-Dbuildtype=plain', '-Doptimization=1')
 
 
+def portable_tests(build: str) -> list[Test]:
+    return [t for t in cluster_tests(build, 'portable') if t.name in ('portable/move/programs', 'portable/move/boundaries')]
+
+
+def sanitized_tests(build: str) -> list[Test]:
+    return [*meson_tests(build, 'asan'), *cluster_tests(build, 'asan-cluster', slow=10)]
+
+
+# The further builds of `full`: how the directory's name ends, compiler, options, the tests of such a build.
+VARIANTS: list[tuple[str, str, list[str], Callable[[str], Iterable[Test]]]] = [
+    ('-portable', 'gcc', ['-Dmachine_code=false'], portable_tests),
+    ('-clang', 'clang-22', [], tidy_tests),
+    ('-asan', 'gcc', ['-Db_sanitize=address,undefined'], sanitized_tests),
+]
+
+
+def variant_tests(run: Run, words: list[str], others: list[Test]) -> list[Test]:
+    """Compiles only what the words need. The usual build tells what the tests of a variant will be called."""
+    tests: list[Test] = []
+    for ending, compiler, options, tests_of in VARIANTS:
+        build = run.build + ending
+        promised = {Test(f'build/{os.path.basename(build)}', [], 0), *tests_of(run.build)}
+        if promised.intersection(chosen([*others, *promised], words)) and run.compile(build, compiler, *options):
+            tests += tests_of(build)
+    return tests
+
+
 def gather(run, kind, words):
     if kind == 'apps':
         return apps_tests(run.build)
@@ -654,13 +682,7 @@ def gather(run, kind, words):
             compile_for_arm64(run)
     if kind == 'full':
         tests += apps_tests(run.build)
-        clang, asan, portable = run.build + '-clang', run.build + '-asan', run.build + '-portable'
-        if run.compile(portable, 'gcc', '-Dmachine_code=false'):
-            tests += [t for t in cluster_tests(portable, 'portable') if t.name in ('portable/move/programs', 'portable/move/boundaries')]
-        if run.compile(clang, 'clang-22'):
-            tests += tidy_tests(clang)
-        if run.compile(asan, 'gcc', '-Db_sanitize=address,undefined'):
-            tests += list(meson_tests(asan, 'asan')) + list(cluster_tests(asan, 'asan-cluster', slow=10))
+        tests += variant_tests(run, words, tests)
         tests += valgrind_tests(run.build)
     return tests
 
