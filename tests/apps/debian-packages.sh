@@ -31,13 +31,18 @@ chmod 755 "$work/bin/make"
 up 3
 expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
 
+# Debian's own compilers and libraries, as on its build machines: dpkg-shlibdeps refuses a library that is in no package.
+tools=$bin:/usr/sbin:/usr/bin:/sbin:/bin
+libraries=/usr/lib/$(PATH=$tools dpkg-architecture -qDEB_HOST_MULTIARCH)
+
 # build NAME HOW DIRECTORY-OF-MAKE: its packages come to $work/HOW, what was said to $work/HOW.log
 build() {
 	rm -rf "$work/build/"* "${work:?}/$2"
 	cp -a "$work/$1" "$work/build/$1"
 	chown -R games: "$work/build"
 	# shellcheck disable=SC2016 # expanded in the node
-	timeout 1500 godwit sandbox on -u games n1 env PATH="$3$PATH" HOME="$work/build" SOURCE_DATE_EPOCH=1600000000 DEB_BUILD_OPTIONS=parallel=6 \
+	timeout 1500 godwit sandbox on -u games n1 env PATH="$3$tools" LD_LIBRARY_PATH="$libraries" HOME="$work/build" \
+		SOURCE_DATE_EPOCH=1600000000 DEB_BUILD_OPTIONS=parallel=6 \
 		sh -c 'cd "$1" && eval "$(dpkg-architecture -s)" && make -f debian/rules build && exec fakeroot make -f debian/rules binary' sh "$work/build/$1" </dev/null >"$work/$2.log" 2>&1 ||
 		{ bad "$1 by $2: $(tail -n 15 "$work/$2.log")"; return 1; }
 	mkdir "$work/$2"
