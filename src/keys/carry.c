@@ -8,7 +8,7 @@
 #include "base/sock.h"
 #include "link/joining.h"
 
-#define CARRY_NS (10 * NSEC_PER_SEC)
+#define STRANGER_NS (10 * NSEC_PER_SEC) /* for a joiner to prove the token */
 
 int carry_frame(bool member, int keys, const struct wire_header *h, const uint8_t *body, struct buf *out)
 {
@@ -74,12 +74,13 @@ void carry(const struct wire_keys_carry *order, int keys, int outside, int daemo
 {
 	_cleanup_close_ int far_fd = outside, near_fd = daemon;
 	_cleanup_link_ struct link *far = NULL, *near = NULL;
-	uint64_t deadline = clock_mono_ns() + CARRY_NS;
+	uint64_t now = clock_mono_ns(), deadline = now + JOINING_NS;
+	uint64_t proved = order->member ? now + STRANGER_NS : deadline;
 	struct pollfd fds[] = {{.fd = outside, .events = POLLIN}, {.fd = daemon, .events = POLLIN}};
 
 	if (order->secret.len != LINK_PSK_SIZE)
 		return;
-	if (open_link(&far, &far_fd, order->member, order->id, order->secret.data, deadline) < 0) {
+	if (open_link(&far, &far_fd, order->member, order->id, order->secret.data, proved) < 0) {
 		pass_preamble(outside, daemon);
 		return;
 	}

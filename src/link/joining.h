@@ -6,7 +6,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "link.h"
+
+/* For a join, once the other end is no stranger. Both ends write to their disks meanwhile, and one that breaks off may
+ * have used up the token. */
+#define JOINING_NS (30 * NSEC_PER_SEC)
 
 /* The link of the token with that id. secret NULL: the one between daemon and courier, which guards nothing. */
 static inline int link_new_joining(struct link **ret, int fd, bool member, uint64_t id, const uint8_t *secret,

@@ -11,7 +11,7 @@
 #include "cli/core/out.h"
 
 /* The daemon takes up to 10 s for it. */
-#define JOIN_SECONDS 15
+#define JOIN_SECONDS 60 /* longer than the daemon tries */
 
 /* The first line with text. A token is ASCII, so other bytes are those of a byte-order mark or of UTF-16. */
 static size_t read_line(char *buf, size_t cap)

@@ -283,8 +283,8 @@ int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *bod
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is not expected from a client",
 				  wire_type_name(h->type));
 	c->state = CONN_OPEN;
-	loop_remove(c->deadline);
-	c->deadline = loop_add_timer(n->loop, clock_mono_ns() + OPEN_NS, conn_late, c);
+	if (conn_prolong(c, OPEN_NS, e) < 0)
+		return -ENOMEM;
 	c->submission->ask = ask;
 	if (may_open(n, k, m.protocol, &why) < 0) {
 		log_some(LOG_INFO_, "a client is refused: %s", why.text);

@@ -29,6 +29,7 @@
 #define HALF_OPEN_MAX 64
 
 static void conn_event(void *arg, int fd, uint32_t events);
+static void conn_late(void *arg);
 
 /* ---- connections ------------------------------------------------------------------------------------------------ */
 
@@ -181,7 +182,7 @@ void conn_fail(struct conn *c, const struct err *e)
 	peer_failed(p, trouble_of(&why), &why);
 }
 
-void conn_late(void *arg)
+static void conn_late(void *arg)
 {
 	struct conn *c = arg;
 	struct err e = {0};
@@ -189,6 +190,13 @@ void conn_late(void *arg)
 	c->deadline = NULL;
 	(void)err_set(&e, -ETIMEDOUT, "%s does not answer", c->peer ? c->peer->name : "the other end");
 	conn_fail(c, &e);
+}
+
+int conn_prolong(struct conn *c, uint64_t ns, struct err *e)
+{
+	loop_remove(c->deadline);
+	c->deadline = loop_add_timer(c->node->loop, clock_mono_ns() + ns, conn_late, c);
+	return c->deadline ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
 /* Sends what waits and sets the events; -errno: the connection is to be ended. */

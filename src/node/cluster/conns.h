@@ -53,7 +53,7 @@ struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struc
 int conn_replace_socket(struct conn *c, int fd, struct err *e) _must_check_; /* before TLS; takes fd */
 void conn_free(struct conn *c);
 void conn_fail(struct conn *c, const struct err *e); /* ends it and reports why */
-void conn_late(void *arg);
+int conn_prolong(struct conn *c, uint64_t ns, struct err *e) _must_check_; /* it ends so long from now */
 /* Connects to a member at that address, whichever it is; req is answered. */
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port);
 void conn_has_met(struct conn *c, const struct err *e); /* tells who waits for it; e: NULL when it is c->peer */

@@ -120,7 +120,25 @@ call d Nodes '{}' --until 'len(r["nodes"]) >= 1 and r["nodes"][0]["state"] == "u
 call d Meet "{\"address\":\"127.0.0.1\",\"port\":$((base + 1))}"
 call a Nodes '{}' --until 'any(x["name"] == "delta" and x["state"] == "up" for x in r["nodes"])'
 
-echo "8. an orderly end"
+echo "8. either end of a join stands still, as for its disk, for longer than a handshake may take"
+outlast_handshake() { python3 -c 'import socket, sys; socket.create_connection(("127.0.0.1", sys.argv[1]), 60).recv(1)' $((base + 2)); }
+for slow in a d; do
+	call d Leave '{}' 'e is None'
+	call a Nodes '{}' --until 'not any(x["name"] == "delta" for x in r["nodes"])'
+	token=$(call a Token '{}' --print token)
+	if [ $slow = a ]; then kill -STOP "$(cat "$tmp/a/pid")"; else fault join-granted:hold; fi
+	call d Join "{\"token\":\"$token\"}" 'e is None' &
+	until grep -q '^State:.T' "/proc/$(cat "$tmp/$slow/pid")/status"; do kill -0 $! || die "the join did not begin"; done
+	outlast_handshake
+	outlast_handshake
+	fault ""
+	kill -CONT "$(cat "$tmp/$slow/pid")"
+	wait $! || die "the join has failed, as $slow stood still"
+	call a Nodes '{}' --until 'any(x["name"] == "delta" and x["state"] == "up" for x in r["nodes"])'
+	grep -q delta "$tmp/a/state/members.json" || die "alpha does not know the key of delta"
+done
+
+echo "9. an orderly end"
 for n in a b c d; do
 	kill "$(cat "$tmp/$n/pid")"
 	wait "$(cat "$tmp/$n/pid")" || [ $? -eq 137 ] || die "the daemon of $n ended with an error"
@@ -128,7 +146,7 @@ done
 pids=
 replay_all
 
-echo "9. a state directory that was restored badly"
+echo "10. a state directory that was restored badly"
 # refuses PATTERN: a daemon says that, and does not start
 refuses()
 {
