@@ -74,7 +74,8 @@ def one(y: Yard, name: str, rng: random.Random) -> tuple[list[str], str]:
         with contextlib.closing(promises.Program(command, cwd=d, more_env=env)) as p:
             promises.wait_until('it has begun', lambda: os.path.exists(f'{d}/begun') or p.ended(), BUDGET, y.pump)
             herd = apps.Herd(y, rng, lambda: [p.pid], pause=0.6)
-            herd.until(f'{MOVES} moves of {name}', lambda: herd.total() >= MOVES or p.ended(), BUDGET)
+            for move in range(1, MOVES + 1):  # a deadline for all of them would rest on the machine's speed
+                herd.until(f'move {move} of {name}', lambda: herd.total() >= move or p.ended(), apps.MOVE_DEADLINE)
             open(f'{d}/stop', 'w').close()
             bad = apps.difference(name, want, p.finish(herd.pump, BUDGET)) + [f'{name}: {x}' for x in herd.lost]
             if herd.total() < MOVES and not bad:
