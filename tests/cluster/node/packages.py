@@ -8,6 +8,7 @@ Without rpmbuild both machines get the deb.
 
     packages.py [FILE.deb]      that package instead of one of what is compiled
 """
+import json
 import os
 import pathlib
 import re
@@ -49,6 +50,11 @@ PLACES = '/etc /run/godwit /usr/bin /usr/lib/NetworkManager /usr/lib/systemd /us
     '/usr/share/fish /usr/share/godwit /usr/share/man /usr/share/zsh /var/lib/godwit'
 
 
+def compiler_of(built: str) -> str:
+    first = json.loads(pathlib.Path(built, 'compile_commands.json').read_text())[0]
+    return first['command'].partition(' -')[0]
+
+
 def build(kind: str, folder: str, version: str = '') -> pathlib.Path:
     """The package of what is compiled already; the deb with GODWIT_FULL from a clone of the sources, as users build it."""
     tree, environment = TOP, dict(os.environ, BUILT=os.environ.get('GODWIT_BUILD', str(TOP / 'build')), VERSION=version)
@@ -58,7 +64,7 @@ def build(kind: str, folder: str, version: str = '') -> pathlib.Path:
     if os.environ.get('GODWIT_FULL') and kind == 'deb':
         tree = pathlib.Path(folder) / 'clone'
         subprocess.run(['git', 'clone', '--quiet', f'file://{TOP}', tree], check=True)
-        del environment['BUILT']
+        environment['CC'] = compiler_of(environment.pop('BUILT'))  # an older one may come first in the tests' PATH
     log = pathlib.Path(folder) / 'log'
     earlier = set(pathlib.Path(folder).iterdir())
     with open(log, 'w') as f:
