@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "link.h"
 
-/* For a join, once the other end is no stranger. Both ends write to their disks meanwhile, and one that breaks off may
- * have used up the token. */
+/* For a join, once it has a courier. Both ends start a program and write to their disks, and a join that breaks off
+ * may have used up the token. */
 #define JOINING_NS (30 * NSEC_PER_SEC)
 
 /* The link of the token with that id. secret NULL: the one between daemon and courier, which guards nothing. */

@@ -72,7 +72,7 @@ static int begin_carried(struct conn *c, const struct buf *request, struct err *
 		return (int)r;
 	c->fd = -1;
 	c->state = CONN_TLS;
-	return 0;
+	return conn_prolong(c, JOINING_NS, e); /* the courier ends sooner if the token is not proved */
 }
 
 /* An unknown token is answered like a wrong one: by silence and the end. */
@@ -182,7 +182,7 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 		log_warn("it takes the place of a node %s that does not answer, which is removed", name);
 	memcpy(c->join->name, name, sizeof(name));
 	c->join->granted = true;
-	return conn_prolong(c, JOINING_NS, e) < 0 ? -ENOMEM : grant_join(c, e);
+	return grant_join(c, e);
 }
 
 /* From now on this key may show itself as that node. */
@@ -233,8 +233,6 @@ int join_begin(struct conn *c, struct err *e)
 	struct join *j = c->join;
 	const struct wire_keys_dial m = {.id = c->id, .secret = {j->token.secret, sizeof(j->token.secret)}};
 
-	if (conn_prolong(c, JOINING_NS, e) < 0)
-		return -ENOMEM;
 	if (!*j->own_address && (address_towards(c->fd, j->own_address) < 0 || address_is_loopback(j->own_address)))
 		address_find(j->own_address); /* over a tunnel, or on one machine */
 	return begin_carried(c, NODE_FRAME(c->node, keys_dial, &m), e);
