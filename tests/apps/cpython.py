@@ -28,7 +28,7 @@ PAUSE = 0.2      # seconds between two moves of a process
 TIMES = 100      # a module that was too quick for LEAST moves is run again, and moved more often
 LEAST = 2        # moves of each module
 MEAN = 8         # moves of all modules together, divided by their number
-BUDGET = 600     # seconds for one run of a module
+BUDGET = 1800    # seconds for one run of a module; test_multiprocessing_fork takes several minutes
 MODULES = '''
 test_array test_asyncore test_atexit test_binascii test_builtin test_bytes test_bz2 test_cmd_line test_codecs test_concurrent_futures test_contextlib
 test_coroutines test_csv test_ctypes test_datetime test_dbm_dumb test_decimal test_deque test_dict test_eintr test_epoll
