@@ -10,7 +10,6 @@
 #include "membership.h"
 #include "cli/core/out.h"
 
-/* The daemon takes up to 10 s for it. */
 #define JOIN_SECONDS 60 /* longer than the daemon tries */
 
 /* The first line with text. A token is ASCII, so other bytes are those of a byte-order mark or of UTF-16. */
