@@ -8,7 +8,7 @@
  *
  * Where nobody has named a node, one that sleeps stays, and its children are looked at: a compiler's driver has others
  * compute for it. What is known to end soon, or to execute another program, stays, too. Once the sampler has measured a
- * process, its place is the policy's to decide, which waits until it has loaded its modules.
+ * process, its place is the policy's to decide, which waits until it has loaded its modules and set itself up.
  *
  * Home and host stop counting a placed program as soon as it ends, even if no sample has seen it, so that one burst can
  * follow another at once.
@@ -391,11 +391,19 @@ static bool is_measured(const struct tracked *t)
 	return p && p->measured && t->node->sampler.last_ns >= t->placement.begun_ns + NSEC_PER_SEC;
 }
 
+/* The policy would keep one that has just come home for its residence time, however little it has computed. */
+static bool is_left_to_policy(const struct tracked *t, const struct proc_stat *st)
+{
+	bool starts = start_is_loading(t) || start_was_long(t) || start_was_interrupted(t);
+
+	return is_measured(t) && (!starts || st->state == 'S');
+}
+
 /* How far is a program for which nobody has named a node? */
 static enum stage stage_of_any(struct tracked *t, const struct proc_stat *st)
 {
-	if ((is_measured(t) && (!(start_is_loading(t) || start_was_long(t)) || st->state == 'S')) ||
-	    t->treat == TREAT_IO || t->treat == TREAT_ALONE || t->node->kept || admission_keeps(t->node, st->comm))
+	if (is_left_to_policy(t, st) || t->treat == TREAT_IO || t->treat == TREAT_ALONE || t->node->kept ||
+	    admission_keeps(t->node, st->comm))
 		return BEGIN_STAYS;
 	if (tracked_look(t, run_time(t->pid) / 1000 + t->away_cpu_us))
 		begin_afresh(t);

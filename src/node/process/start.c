@@ -76,6 +76,11 @@ bool start_was_cut(const struct tracked *t)
 	return t->start.came_home && t->start.away.seconds && is_young(t);
 }
 
+bool start_was_interrupted(const struct tracked *t)
+{
+	return t->start.came_home && !t->start.away.seconds && start_is_setting_up(t);
+}
+
 static bool has_input(const struct policy_io *io)
 {
 	return io->reads_files || io->reads_others;

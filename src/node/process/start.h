@@ -28,6 +28,7 @@ bool start_goes_on(const struct tracked *t); /* either */
 bool start_is_setting_up(const struct tracked *t);
 bool start_was_long(const struct tracked *t); /* it is young, and has gone through many modules */
 bool start_was_cut(const struct tracked *t); /* it is young, and its start has brought it home */
+bool start_was_interrupted(const struct tracked *t); /* a call has brought it home, and it still sets itself up */
 
 /* Two counts at home, with ns of CPU time between them, and its size at the second. */
 void start_note_reads(struct tracked *t, const struct policy_io *before, const struct policy_io *now, uint64_t ns,

@@ -89,22 +89,25 @@ aside expected
 # shellcheck disable=SC2317,SC2329 # called by aside
 workers() {
 	pair
-	echo "# a child that was born on a host, and that a call brings home while it sets itself up"
 	start crowd n1 sh -c 'while :; do :; done'
 	crowd=$pid
-	# shellcheck disable=SC2016 # perl's own
-	start server n1 godwit run --node n2 perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0];
-		if (!fork) { select undef, undef, undef, 0.1; syscall 26, 0, 0, 4; 1 while 1 } wait' "$work/server/away"
-	expect_soon "its parent goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
-	expect_soon "home is busy" n1 Status '{}' 'r["load"] > 0.9'
-	: >"$work/server/away"
-	wait_for "it is born" 30 on n1 pgrep -P "$pid"
-	child=$(on n1 pgrep -P "$pid")
-	expect_soon "it comes home for the call" n1 History '{}' "any(x['event'] == 'home' and x['pid'] == $child for x in r['events'])"
-	expect_soon "and leaves" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $child for x in r['events'])"
-	expect "at once, as a new program" n1 History '{}' "any(x['pid'] == $child and 'new program' in x['why'] for x in r['events'])"
-	on n1 kill "$child"
-	wait_quietly 60 test -s "$work/server/status" || bad "it does not end"
+	# Samples are a second apart, so that they have measured the second child when it begins to compute.
+	for nap in 0.1 2.5; do
+		echo "# a child that was born on a host, and that a call brings home after $nap s, while it sets itself up"
+		# shellcheck disable=SC2016 # perl's own
+		start "server$nap" n1 godwit run --node n2 perl -e 'select undef, undef, undef, 0.1 until -e $ARGV[0];
+			if (!fork) { select undef, undef, undef, $ARGV[1]; syscall 26, 0, 0, 4; 1 while 1 } wait' "$work/server$nap/away" "$nap"
+		expect_soon "its parent goes to its node" n1 Where "{\"pid\":$pid}" 'r["node"] == "n2" and r["state"] == "away"'
+		expect_soon "home is busy" n1 Status '{}' 'r["load"] > 0.9'
+		: >"$work/server$nap/away"
+		wait_for "it is born" 30 on n1 pgrep -P "$pid"
+		child=$(on n1 pgrep -P "$pid")
+		expect_soon "it comes home for the call" n1 History '{}' "any(x['event'] == 'home' and x['pid'] == $child for x in r['events'])"
+		expect_soon "and leaves" n1 History '{}' "any(x['event'] == 'moved' and x['pid'] == $child for x in r['events'])"
+		expect "at once, as a new program" n1 History '{}' "any(x['pid'] == $child and 'new program' in x['why'] for x in r['events'])"
+		on n1 kill "$child"
+		wait_quietly 60 test -s "$work/server$nap/status" || bad "it does not end"
+	done
 
 	echo "# one that has only polled on a host is not held to be costly there"
 	# shellcheck disable=SC2016 # perl's own
