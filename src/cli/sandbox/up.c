@@ -21,6 +21,7 @@
 
 #define JOINS 8U /* at once */
 #define UP_SECONDS 15 /* and one for each node */
+#define JOIN_SECONDS 30 /* besides, for all joins: as long as a daemon gives one */
 
 static volatile sig_atomic_t interrupted;
 
@@ -368,6 +369,7 @@ static int bring_up(struct cli *cx, struct sandbox *s, struct err *e)
 		return r;
 	step("godwitd on %s%s%s", s->nodes[0].name, s->n > 1 ? " to " : "", s->n > 1 ? s->nodes[s->n - 1].name : "");
 	if (!cli_given(cx, "bare")) {
+		deadline += JOIN_SECONDS * NSEC_PER_SEC;
 		r = make_cluster(s, deadline, e);
 		if (r == 0)
 			step("keys and membership");
