@@ -277,7 +277,7 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 	return r;
 }
 
-/* The guest goes on where it was; the deputy becomes one again, and stands still if it holds a signal. */
+/* The guest goes on where it was, and the deputy becomes one again. Both stand still if a signal is held. */
 static void stay_away(struct shepherd *s, struct builder *b, const struct err *e)
 {
 	struct err again = {0};
@@ -296,12 +296,12 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 		if (image) /* registered again, if it came so far */
 			s->threads[i]->image->rseq = image->rseq;
 	}
-	if (maps_read(&s->maps, s->pid, true, &again) < 0 ||
-	    wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
+	if (maps_read(&s->maps, s->pid, true, &again) < 0)
 		deputy_lost(s, again.text);
-	(void)!shepherd_send(s);
+	shepherd_thaw_guest(s);
 	s->state = SHEPHERD_RUNS;
-	/* Only now: a deputy that becomes idle may have a signal for the guest. */
+	retry_later(s, e);
+	/* Only now: a deputy that becomes idle may have a signal, which the guest can have until the next try. */
 	if (deputy_make(s, &again) < 0)
 		deputy_lost(s, again.text);
 	if (b->complete) /* its threads have got what only the image has */
@@ -312,7 +312,6 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	s->postcopy->held = false;
 	s->heard_ns = clock_mono_ns();
 	builder_release(b);
-	retry_later(s, e);
 }
 
 /* Those that are about to call clone(), or the others. */
@@ -370,6 +369,8 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 	if (spill_refuse_home(s, &e) < 0) {
 		shepherd_say_moved(s, &e, 0);
 		retry_later(s, &e);
+		if (s->head.stopped && deputy_idle_all(s) < 0) /* shepherd_thaw_guest() may have left it standing */
+			deputy_lost(s, "a deputy cannot be resumed");
 		return;
 	}
 	s->postcopy->held = postcopy_hold(s);

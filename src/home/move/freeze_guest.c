@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Bringing a guest to the stop in which its host gives the image.
+ * Bringing a guest to the stop in which its host gives the image, and letting it go on from there.
  * Promise: each thread learns what became of the call that its deputy was in. If one cannot be interrupted, the guest
  * goes on as if nothing had been asked. Must not: read the image.
  */
@@ -16,6 +16,8 @@
 #include "home/core/partial_io.h"
 #include "postcopy.h"
 #include "home/loan/signals.h"
+#include "home/signal/jobctl.h"
+#include "home/task/threads.h"
 
 #include <errno.h>
 #include <string.h>
@@ -71,11 +73,27 @@ static void await_signals(struct shepherd *s)
 	}
 }
 
+/* A call that was answered in the freeze may have let a signal in, whose handler must begin before the call returns. So
+ * the guest stands as after a SIGCONT, until each deputy has taken what waits and holds nothing: signal/jobctl.c. */
+void shepherd_thaw_guest(struct shepherd *s)
+{
+	int r = 0;
+
+	if ((s->lets_signal_in || threads_signal_held(s)) && !shepherd_on_disk(s)) {
+		jobctl_begin(s, true);
+		r = jobctl_tell_again(s);
+	}
+	if (r == -ENOMEM || wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
+		deputy_lost(s, "out of memory");
+	(void)!shepherd_send(s);
+}
+
 int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
 	int r;
 
 	s->state = SHEPHERD_MOVES;
+	s->lets_signal_in = false;
 	room_guest_freezes(s);
 	loans_freeze(s);
 	prompt_hurry(&s->relaxed, true);
@@ -105,9 +123,7 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	if (!any_busy(s))
 		shepherd_drain_image(s);
 	s->state = SHEPHERD_RUNS;
-	if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	(void)!shepherd_send(s);
+	shepherd_thaw_guest(s);
 	if (deputy_idle_all(s) < 0)
 		deputy_lost(s, "a deputy cannot be resumed");
 	return r;

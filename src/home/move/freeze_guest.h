@@ -7,5 +7,6 @@
 
 /* FREEZE or one of its like, and all that comes before the image: settles the call, serves what is still on its way. */
 int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e) _must_check_;
+void shepherd_thaw_guest(struct shepherd *s); /* RESUME; the deputies must become idle afterwards */
 
 #endif

@@ -142,7 +142,6 @@ bool shepherd_may_stop_guest(const struct shepherd *s)
 int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e)
 {
 	hand_over_signals(s);
-	s->lets_signal_in = false;
 	return shepherd_freeze_guest(s, how, e);
 }
 
@@ -182,9 +181,7 @@ void shepherd_put_signals_back(struct shepherd *s)
 void shepherd_resume_guest(struct shepherd *s)
 {
 	end_move(s);
-	if (wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	(void)!shepherd_send(s);
+	shepherd_thaw_guest(s);
 	resume_deputies(s);
 }
 

@@ -7,7 +7,8 @@
  * that it failed.
  *
  * Between two tries the guest runs. While a signal is held the deputy stands still, so that no second one can take its
- * place, and a call of the guest waits for the next try: the kernel would have delivered the signal before it.
+ * place, and the guest waits for the next try, at the latest in its next call: the kernel would have delivered the
+ * signal before it.
  *
  * A move home may fail for lack of memory, a deputy in an uninterruptible call, an unreadable mapped file, a limit on
  * memory, vm.max_map_count, a closed memfd with F_SEAL_FUTURE_WRITE, or a mapping that noexec or a security module

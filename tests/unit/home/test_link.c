@@ -34,6 +34,7 @@
 #include "home/memory/shared_objects.h"
 #include "home/core/stats.h"
 #include "home/core/undo.h"
+#include "home/signal/jobctl.h"
 #include "home/signal/signals.h"
 #include "home/memory/dedup.h"
 #include "home/loan/signals.h"
@@ -216,6 +217,21 @@ int deputy_idle_all(struct shepherd *s)
 {
 	(void)s;
 	did("idle");
+	return 0;
+}
+
+bool threads_signal_held(const struct shepherd *s)
+{
+	return false;
+}
+
+void jobctl_begin(struct shepherd *s, bool stopped)
+{
+	did("halt");
+}
+
+int jobctl_tell_again(struct shepherd *s)
+{
 	return 0;
 }
 
