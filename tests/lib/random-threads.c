@@ -52,6 +52,9 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t appended;
 static action *const *chosen; /* the actions of this step: few, so that they meet often */
 static bool sets_user; /* glibc hangs if a thread is cancelled in the handler that setuid() has it run */
+/* Threads that may hold the lock of dl_iterate_phdr(), which an unwinder takes and fork() leaves locked in a child. */
+static atomic_uint in_linker;
+static bool linker_is_locked; /* perhaps, and for ever: a thread that is cancelled would hang */
 static int top, pages, in_turn, journal;
 
 static void fail(int line)
@@ -141,11 +144,14 @@ static void look_at_shown(void)
 
 static void load_library(void)
 {
-	void *library = dlopen("libm.so.6", RTLD_NOW);
 	double (*root)(double) = NULL;
+	void *library;
 
+	in_linker++;
+	library = dlopen("libm.so.6", RTLD_NOW);
 	*(void **)&root = library ? dlsym(library, "cbrt") : NULL;
 	must(root && (int)(root(1000) + 0.5) == 10 && dlclose(library) == 0);
+	in_linker--;
 }
 
 static void write_file(void)
@@ -341,6 +347,7 @@ static void *echo(void *arg)
 static void talk(void)
 {
 	pthread_t thread;
+	bool cancels;
 	int ends[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 ||
@@ -350,8 +357,11 @@ static void talk(void)
 	}
 	for (uint64_t n = luck(10), word; n; n--)
 		must(write(ends[0], &n, sizeof(n)) == sizeof(n) && read(ends[0], &word, sizeof(word)) > 0 && word == n);
-	must(luck(2) && !sets_user ? pthread_cancel(thread) == 0 : shutdown(ends[0], SHUT_WR) == 0);
+	cancels = luck(2) && !sets_user && !linker_is_locked;
+	in_linker += cancels;
+	must(cancels ? pthread_cancel(thread) == 0 : shutdown(ends[0], SHUT_WR) == 0);
 	must(pthread_join(thread, NULL) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
+	in_linker -= cancels;
 }
 
 static void wait_a_little(void)
@@ -487,6 +497,7 @@ static void fork_child(void)
 
 	if (pid == 0) {
 		me->line = 0;
+		linker_is_locked = in_linker > 0;
 		if (luck(2))
 			use_handler();
 		life();
