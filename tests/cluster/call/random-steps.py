@@ -12,7 +12,7 @@ stopped and continued.
   random-steps.py [--seed N] [PROGRAM...]      GODWIT_ROUNDS=N (4; GODWIT_FULL=1: 400, and 40 with children or threads)
 """
 import contextlib
-import itertools
+import difflib
 import os
 import signal
 import sys
@@ -26,6 +26,7 @@ ROUNDS = int(os.environ.get('GODWIT_ROUNDS', 400 if 'GODWIT_FULL' in os.environ 
 STEPS = {'random-io': 1000, 'random-signals': 600, 'random-births': 100, 'random-threads': 24}
 MOST_ROUNDS = {} if 'GODWIT_ROUNDS' in os.environ else {'random-births': 40, 'random-threads': 40}  # each takes seconds
 USERS = {'random-births': 65534, 'random-threads': 65534}
+PARTS_MOST, LINES_MOST = 3, 6  # of a wrong output: differences that are shown, and lines of each side
 # Fault points at which an error must do no harm: faults.py, family.py, mapped.py.
 HARMLESS = {'shepherd': 'shep-connected shep-ahead shep-asked shep-frozen shep-image-sent shep-ready shep-rebuilt shep-laid-out shep-relayed '
                         'shep-settle shep-fork'.split(),
@@ -66,6 +67,18 @@ def hinder(y, rng, name, p):
     return rng.random() / 50
 
 
+def differences(at_home: bytes, moved: bytes) -> list[str]:
+    """Not only the first: children print before their parent, whose lines tell how they have ended."""
+    homes, ours = (text.decode(errors='replace').splitlines() for text in (at_home, moved))
+    parts = [part for part in difflib.SequenceMatcher(None, homes, ours).get_opcodes() if part[0] != 'equal']
+    lines = []
+    for _, home_from, home_to, our_from, our_to in parts[:PARTS_MOST]:
+        lines += [f'before:  {line}' for line in homes[:home_from][-LINES_MOST:]]
+        lines += [f'at home: {line}' for line in homes[home_from:home_to][:LINES_MOST]]
+        lines += [f'moved:   {line}' for line in ours[our_from:our_to][:LINES_MOST]]
+    return lines
+
+
 def one(y, rng, name, seed, direct, restless, hindered=False):
     argv = [f'{yard.BUILD}/tests/lib/{name}', str(seed), str(STEPS[name])]
     want = promises.unmoved(argv, user=USERS.get(name))
@@ -78,9 +91,7 @@ def one(y, rng, name, seed, direct, restless, hindered=False):
     finally:
         for kind in HARMLESS:
             y.send(f'fault {kind} -')
-    lines = want[1].decode().splitlines()
-    for i, (ours, homes) in enumerate(itertools.zip_longest(got[1].decode().splitlines(), lines)):
-        assert ours == homes, '\n'.join([f'"{ours}" instead of "{homes}"; exit code {got[0]}. Before that:', *lines[max(i - 8, 0):i], ''])
+    assert got == want, '\n'.join([f'exit code {got[0]}', *differences(want[1], got[1]), ''])
 
 
 def with_killer(y, rng, seed, on_host):
