@@ -72,8 +72,8 @@ class Asked(contextlib.ExitStack):
         self.ask.write(what + '\n')
         self.ask.flush()
 
-    def end(self):
-        assert select.select([self.say], [], [], 60)[0], f'it does not answer{promises.standing([self.p.pid], self.y.pump)}'
+    def end(self, deadline: float = 60):
+        assert select.select([self.say], [], [], deadline)[0], f'it does not answer{promises.standing([self.p.pid], self.y.pump)}'
         line = self.say.readline()
         assert line, f'it has ended: {self.p.finish(self.y.pump)}'
         return eval(line)

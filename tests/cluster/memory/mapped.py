@@ -470,7 +470,8 @@ def let_go(y: Yard) -> None:
         assert held() == 2, f'the deputy and its shepherd hold the file {held()} times'
         g('c.munmap(p, 4 * PAGE, 0)')
         promises.wait_until('the file is let go', lambda: not held(), 30, y.pump)
-        g('[c.munmap(once(f"gone{i}"), 4 * PAGE, 0) for i in range(4000)] and 0')
+        g.begin('[c.munmap(once(f"gone{i}"), 4 * PAGE, 0) for i in range(4000)] and 0')
+        g.end(600)  # tens of thousands of trips, and no pause in which the files would be let go anyway
         assert held() < 2000, f'{held()} of 4000 files are still in use'
         assert g.has_stayed()
 
