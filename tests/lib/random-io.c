@@ -14,6 +14,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -100,17 +101,53 @@ enum transfer { READ, WRITE, PREAD, PWRITE, READV, WRITEV, PREADV, PWRITEV, APPE
 static const char *const transfers[] = {"read",   "write",  "pread",   "pwrite", "readv",
 					"writev", "preadv", "pwritev", "append", "seek"};
 
+/* A stop cuts a write to a pipe or a read of /dev/zero short, at home too. Nothing else may. So SIGCONT is blocked
+ * while such a descriptor is used, and tells of the stop. */
+static int stoppable = -1;
+static sigset_t continued;
+
+static void set_stoppable(int fd)
+{
+	stoppable = fd;
+	(void)sigaddset(&continued, SIGCONT);
+	(void)sigprocmask(fd < 0 ? SIG_UNBLOCK : SIG_BLOCK, &continued, NULL);
+}
+
+/* The next stop discards a SIGCONT that waits, perhaps just while we ask. Then its own waits afterwards. */
+static bool was_continued(void)
+{
+	for (int tries = 3; tries; tries--) {
+		if (sigtimedwait(&continued, NULL, &(struct timespec){0}) == SIGCONT)
+			return true;
+	}
+	return false;
+}
+
+static long after_stops(long done, typeof(readv) *go_on, int fd, const struct iovec parts[static 2])
+{
+	while (fd == stoppable && done > 0 && (size_t)done < parts[0].iov_len + parts[1].iov_len && was_continued()) {
+		size_t first = MIN((size_t)done, parts[0].iov_len), second = (size_t)done - first;
+		const struct iovec rest[] = {{(char *)parts[0].iov_base + first, parts[0].iov_len - first},
+					     {(char *)parts[1].iov_base + second, parts[1].iov_len - second}};
+		long more = go_on(fd, rest, 2);
+
+		done = more < 0 ? more : done + more;
+	}
+	return done;
+}
+
 static void transfer(enum transfer what, int fd, size_t n, off_t at)
 {
 	const uint8_t *from = out + below(MOST - n);
 	const struct iovec to_parts[] = {{in, n / 3}, {in + n / 3, n - n / 3}};
 	const struct iovec from_parts[] = {{(void *)from, n / 3}, {out, n - n / 3}};
+	const struct iovec whole[] = {{(void *)from, n / 3}, {(void *)(from + n / 3), n - n / 3}};
 	long got = 0;
 
 	(void)fprintf(said, "\n  %s of %d, %zu, %ld:", transfers[what], fd, n, (long)at);
 	switch (what) {
 	case READ:
-		got = noted(read(fd, in, n));
+		got = noted(after_stops(read(fd, in, n), readv, fd, to_parts));
 		break;
 	case PREAD:
 		got = noted(pread(fd, in, n, at));
@@ -122,13 +159,13 @@ static void transfer(enum transfer what, int fd, size_t n, off_t at)
 		got = noted(preadv2(fd, to_parts, 2, below(2) ? at : -1, 0));
 		break;
 	case WRITE:
-		(void)noted(write(fd, from, n));
+		(void)noted(after_stops(write(fd, from, n), writev, fd, whole));
 		break;
 	case PWRITE:
 		(void)noted(pwrite(fd, from, n, at));
 		break;
 	case WRITEV:
-		(void)noted(writev(fd, from_parts, 2));
+		(void)noted(after_stops(writev(fd, from_parts, 2), writev, fd, from_parts));
 		break;
 	case PWRITEV:
 		(void)noted(below(2) ? pwritev(fd, from_parts, 2, at)
@@ -631,10 +668,12 @@ static void through_pipe(void)
 		(void)noted((long)(sum / 2));
 		_exit(print_all());
 	}
+	set_stoppable(ends[1]);
 	for (uint64_t left = below(200); left; left--) {
 		transfer(READ, fd, n, 0);
 		transfer(below(4) ? WRITE : WRITEV, ends[1], n, 0);
 	}
+	set_stoppable(-1);
 	(void)close(ends[1]);
 	note_end(pid);
 }
@@ -698,11 +737,13 @@ static void device(void)
 
 	drop(other_fd());
 	fd = open(below(2) ? "/dev/null" : "/dev/zero", O_RDWR);
+	set_stoppable(fd);
 	for (uint64_t left = below(200); left; left--) {
 		int by = below(20) ? fd : some_fd();
 
 		transfer(by != fd ? some_transfer(by) : below(4) ? WRITE : READ, by, some_size(), some_place());
 	}
+	set_stoppable(-1);
 	(void)noted(close(fd));
 }
 
