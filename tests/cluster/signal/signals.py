@@ -222,6 +222,16 @@ def call_of(pid):
         return f.read().split()[0]
 
 
+def stop_if_idle(shepherd: int, deputy: int) -> bool:
+    """Stops the shepherd, unless its deputy stands or works: the next call would then be injected, and not posted."""
+    os.kill(shepherd, signal.SIGSTOP)
+    promises.wait_until('the shepherd stands', lambda: state(shepherd) == 'T', 60)
+    if state(deputy) == 'S':
+        return True
+    os.kill(shepherd, signal.SIGCONT)
+    return False
+
+
 def in_flight(y, late, posted=False):
     """A call is on its way home when a signal comes: it is cut off, as one that began in time. The shepherd stands meanwhile.
     Late: the deputy has the signal only once the shepherd has interrupted it for the call, or has posted that."""
@@ -241,8 +251,8 @@ def in_flight(y, late, posted=False):
         with open(f'{p.dir}/flag') as address, open(f'/proc/{guest}/mem', 'rb', buffering=0) as memory:
             flag = int(address.read())
             promises.wait_until('it computes', lambda: os.pread(memory.fileno(), 1, flag + 1) == b'\1' and steadily('R'), 60, y.pump)
-        os.kill(shepherd, signal.SIGSTOP)
         try:
+            promises.wait_until('its deputy is idle', lambda: stop_if_idle(shepherd, p.pid), 60, y.pump)
             with open(f'/proc/{guest}/mem', 'wb', buffering=0) as memory:
                 os.pwrite(memory.fileno(), b'1', flag)
             promises.wait_until('it waits for its call', lambda: steadily('S') and call_of(guest) == RECVFROM, 60)
