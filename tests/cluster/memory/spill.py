@@ -72,7 +72,7 @@ show(m)""",
     'signals': """
 m = filled(96); signal.signal(signal.SIGALRM, lambda *_: signal.setitimer(signal.ITIMER_REAL, 0.002)); stage(); signal.setitimer(signal.ITIMER_REAL, 0.002)
 for _ in range(4): show(m)
-signal.signal(signal.SIGALRM, signal.SIG_IGN)""",
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])""",
     'system': """
 m = filled(96); stage(); print(os.system('exit 3'), subprocess.run(['echo', 'child']).returncode); show(m)""",
     'robust': """
