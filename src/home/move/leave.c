@@ -24,6 +24,7 @@
 #include "home/core/mailbox.h"
 #include "per_cpu.h"
 #include "postcopy.h"
+#include "spill.h"
 #include "home/core/restart.h"
 #include "home/task/procfs.h"
 #include "home/core/heartbeat.h"
@@ -551,7 +552,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	_cleanup_link_ struct link *link = NULL;
 	int r;
 
-	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES;
+	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES && !spill_forbids_postcopy(s);
 	s->guarded = false;
 	r = take_shared_files(s, e);
 	if (r == 0)

@@ -145,9 +145,9 @@ int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	return shepherd_freeze_guest(s, how, e);
 }
 
-static int stop_for_host(struct shepherd *s, struct err *e)
+static int stop_for_host(struct shepherd *s, enum wire_type how, struct err *e)
 {
-	int r = shepherd_stop_guest(s, WIRE_FREEZE_ON, e);
+	int r = shepherd_stop_guest(s, how, e);
 
 	return r == 0 && s->lets_signal_in ? take_home_for_signal(s, e) : r;
 }
@@ -188,7 +188,7 @@ void shepherd_resume_guest(struct shepherd *s)
 /* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
 int shepherd_let_stay(struct shepherd *s, struct err *e)
 {
-	int r = stop_for_host(s, e);
+	int r = stop_for_host(s, WIRE_FREEZE_ON, e);
 
 	if (r < 0)
 		return r;
@@ -230,7 +230,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 	r = spill_is_on(s) && version < LINK_LOANS ? shepherd_refuse_version(s, "has spilled pages", e)
 						   : spill_all(s, e);
 	if (r == 0)
-		r = stop_for_host(s, e);
+		r = stop_for_host(s, spill_forbids_postcopy(s) ? WIRE_FREEZE : WIRE_FREEZE_ON, e);
 	if (r < 0)
 		return r;
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */

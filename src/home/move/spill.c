@@ -100,6 +100,12 @@ bool spill_is_wanted(struct shepherd *s)
 	return s->spill->due;
 }
 
+/* A round begins only when all memory has come. A guest that grows faster would have filled its host by then. */
+bool spill_forbids_postcopy(const struct shepherd *s)
+{
+	return s->options & RUN_SPILL;
+}
+
 bool spill_is_due(const struct shepherd *s)
 {
 	return s->spill->due && shepherd_may_stop_guest(s);

@@ -22,6 +22,7 @@ static inline bool spill_is_on(const struct shepherd *s)
 
 void spill_forget(struct shepherd *s); /* in a new loop, which may be a child's */
 bool spill_is_wanted(struct shepherd *s); /* its host is short of memory. True: a round follows */
+bool spill_forbids_postcopy(const struct shepherd *s);
 bool spill_is_due(const struct shepherd *s);
 void spill_round(struct shepherd *s); /* STEP_SPILL */
 /* Before it leaves for another host or the disk, so that its image fits anywhere. Nothing, if it does not spill. */
