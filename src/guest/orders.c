@@ -199,8 +199,6 @@ void agent_say_status(struct agent *a)
 	use = agent_use(a);
 	m.cpu_us = use.cpu_us;
 	m.rss = use.rss;
-	if (a->postcopy->missing.n && !a->postcopy->spills && m.rss < a->b.head.bytes) /* it will have that soon */
-		m.rss = a->b.head.bytes;
 	buf_init(&b, MESSAGE_MAX);
 	if (wire_helper_status_encode(&m, &b) < 0 || send_helper(a, &b) < 0)
 		log_debug("godwitd does not take the figures");

@@ -47,11 +47,11 @@ signal_all() { # NODE SIGNAL NAME
 	# shellcheck disable=SC2016 # expanded in the node
 	on "$1" sh -c 'for p in /proc/[0-9]*; do [ "$(cat "$p/comm")" != "$2" ] || kill -"$1" "${p#/proc/}"; done' sh "$2" "$3" 2>/dev/null
 }
-small_nodes() { # HOW MANY
+small_nodes() { # HOW MANY [OPTION...]
 	local n=$1 i size
 	size=$(node_mib 400)
 	spare_memory
-	up "$n"
+	up "$@"
 	for ((i = 1; i <= n; i++)); do
 		godwit sandbox memory "n$i" "${size}M" || { echo "$test_name: no control group for memory here; skipped"; exit 77; }
 	done

@@ -46,6 +46,8 @@
 #define RELEASE_PARTS 1024 /* at most, of one mapping, which may be huge and empty */
 #define RELEASE_NS (500 * NSEC_PER_USEC) /* for parts in a row, and for the guest afterwards */
 #define FORESEEN_MOST 16 /* blocks for each wait of a guest that spills */
+#define GROWN (4ULL << 20) /* bytes of new memory that godwitd is told of at once */
+#define GROWTH_NS (10 * NSEC_PER_MSEC) /* between two looks for that */
 #define LOOKS 64 /* at places that are foreseen, and may be there already */
 
 /* A kernel that can track what is written does so: agent_prepare() has asked it. */
@@ -198,7 +200,8 @@ static void end_postcopy(struct agent *a)
 {
 	loop_remove(a->postcopy->watch);
 	loop_remove(a->postcopy->quiet);
-	a->postcopy->watch = a->postcopy->quiet = NULL;
+	loop_remove(a->postcopy->growth);
+	a->postcopy->watch = a->postcopy->quiet = a->postcopy->growth = NULL;
 	loans_memory_arrived(a);
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
@@ -470,6 +473,20 @@ void postcopy_meanwhile(void *agent)
 	take_news(agent);
 }
 
+/* godwitd keeps room for what is still to come, by the size that we have told it. It cannot see which pages are new. */
+static void tell_growth(void *arg)
+{
+	struct agent *a = arg;
+	struct agent_postcopy *p = a->postcopy;
+	uint64_t size = agent_use(a).rss;
+
+	if (size >= MAX(p->told, a->b.head.bytes) + GROWN) {
+		p->told = size;
+		agent_say_status(a);
+	}
+	p->growth = loop_add_timer(a->loop, clock_mono_ns() + GROWTH_NS, tell_growth, a);
+}
+
 void postcopy_begin(struct agent *a)
 {
 	if (a->postcopy->uffd < 0)
@@ -485,6 +502,8 @@ void postcopy_begin(struct agent *a)
 	if (fault_point(FAULT_GUEST_POSTCOPY) < 0)
 		a->postcopy->quiet = loop_add_timer(a->loop, clock_mono_ns() + IDLE_NS, on_quiet, a);
 	a->postcopy->idle = a->postcopy->quiet;
+	if (!a->postcopy->spills)
+		a->postcopy->growth = loop_add_timer(a->loop, clock_mono_ns() + GROWTH_NS, tell_growth, a);
 	ask_on(a, false);
 }
 
@@ -539,6 +558,7 @@ int postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
 			r = 0;
 		}
 	}
+	p->come += useful;
 	if (p->spills)
 		spill_note_come(a, useful);
 	depth_note(&p->depth, a->link, useful, clock_mono_ns());
@@ -562,6 +582,17 @@ static void wait_for_some(struct agent *a)
 	ask_on(a, true);
 	if (a->postcopy->spills ? requests_open(a->postcopy) > 0 : a->postcopy->uffd >= 0)
 		agent_await_page(a);
+}
+
+/* What is missing has holes, and the image's size counts pages of files, too. */
+uint64_t postcopy_to_come(const struct agent *a)
+{
+	const struct agent_postcopy *p = a->postcopy;
+	uint64_t missing = 0;
+
+	for (size_t i = 0; !p->spills && i < p->missing.n; i++)
+		missing += p->missing.v[i].end - p->missing.v[i].start;
+	return MIN(missing, a->b.head.bytes - MIN(a->b.head.bytes, p->come));
 }
 
 void postcopy_finish(struct agent *a)

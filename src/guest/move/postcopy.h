@@ -23,6 +23,9 @@ struct agent_postcopy {
 	struct forecast forecast; /* what the guest will want */
 	struct speed speed;
 	struct depth depth;
+	uint64_t come; /* bytes, so far */
+	struct loop_watch *growth; /* for the next look at its size */
+	uint64_t told; /* the size that such a look has told godwitd last */
 	uint64_t next; /* address of the guest from which on to ask for the rest */
 	uint64_t waited_ns; /* when it has last waited for a page */
 	struct loop_watch *quiet; /* asks on when it has not done so for a while */
@@ -70,6 +73,7 @@ void postcopy_await_change(struct agent *a);
 void postcopy_meanwhile(void *agent);
 /* POSTCOPY_REQUEST: the guest has gone on to another host, which asks for what was left here. */
 int postcopy_give(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+uint64_t postcopy_to_come(const struct agent *a); /* bytes, about; none of what is spilled */
 /* Is some of the range missing? */
 bool postcopy_absent(const struct agent *a, uint64_t addr, uint64_t n);
 

@@ -159,7 +159,7 @@ struct agent_use agent_use(struct agent *a)
 	struct proc_stat st;
 
 	if (proc_read_stat(main_tracee(a)->pid, &st) == 0) {
-		use.rss = (uint64_t)st.rss_pages * IMAGE_PAGE;
+		use.rss = (uint64_t)st.rss_pages * IMAGE_PAGE + postcopy_to_come(a);
 		use.size = st.vsize;
 		if (a->state == AGENT_RUNNING)
 			count_by_stat(a, &a->b.head.used, &st);

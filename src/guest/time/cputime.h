@@ -7,7 +7,7 @@
 
 struct agent_use {
 	uint64_t cpu_us; /* on hosts so far */
-	uint64_t rss, size; /* in bytes, with the windows; 0: it has ended */
+	uint64_t rss, size; /* in bytes, with the windows and what post-copy has yet to bring; 0: it has ended */
 };
 
 struct cpu_time *agent_cpu_new(void); /* NULL: out of memory */
