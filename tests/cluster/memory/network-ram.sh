@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
-# check: timeout 600
+# check: timeout 900
 #
 # A program that fills twice the largest node's memory finishes on four nodes, and nobody else suffers.
 set -u
@@ -11,6 +11,7 @@ set -u
 
 big='import ctypes, os, random, sys, time
 piece = random.Random(1).randbytes(1 << 20)
+while not os.path.exists(sys.argv[1] + "/away"): time.sleep(0.05)
 chunks = [piece[i:] + piece[:i] for i in range(int(sys.argv[2]))]
 def right(part): return all(c == piece[i:] + piece[:i] for i, c in enumerate(part))
 with open(sys.argv[1] + "/has", "w") as f: print(len(chunks), file=f)
@@ -23,6 +24,9 @@ print(right(chunks))'
 spiller() { # NAME MIB
 	start "$1" n1 -u games godwit run --spill "$python" -IS -c "$big" "$work/$1" "$2"
 	echo True >"$work/$1.want"
+	# Else it would race with its own move for the memory of so small a home.
+	expect_soon "$1 leaves" n1 Where "{\"pid\":$pid}" 'r["state"] == "away"'
+	: >"$work/$1/away"
 	wait_for "$1 gets $2 MiB" 120 test -s "$work/$1/has"
 }
 store() { expect_soon "$1" n1 Why "{\"pid\":$pid}" "'spill' in r and (lambda s, at: $2)(r['spill'], {p['node']: p['bytes'] >> 20 for p in r['spill']['places']})"; }
@@ -53,7 +57,9 @@ open_for_guests "$other"
 says "its host drains" 0 "it can be switched off" on "$host" godwit node drain --wait
 order "$host" undrain
 says "it does not come home" 3 "do not fit at home" on n1 godwit migrate "$pid" home
-let_end job
+: >"$work/job/stop"
+wait_quietly 400 test -s "$work/job/status" # it reads all its memory once more, most of it by way of two other nodes
+ended job
 expect_soon "its keepers end with it" n1 Processes '{}' "not any(p['comm'] == 'spilled-pages' for p in r['processes'])"
 
 echo "# a call that needs home"
