@@ -152,9 +152,22 @@ wait $slow || die "the move that was in the way"
 call a Where "{\"pid\":$turn}" --until 'r["node"] == "b"'
 call a Where "{\"pid\":$other}" 'r["node"] == "a"' # its client did not wait
 
-# Those that have ended before they could go are in nobody's way: 20 took 5 s.
-# shellcheck disable=SC2016 # expanded there
-GODWIT_RUN=$tmp/a/run timeout 2.5 sh -c 'for i in $(seq 20); do "$0" run --node b true || exit 1; done' "$bin/godwit" || die "short commands wait for others that have ended"
+# Those that have ended before they could go are in nobody's way, where each would cost a quarter of a second.
+# One that stays at home never waits, and tells how fast this machine is.
+ms_of()
+{
+	began=$(date +%s%3N)
+	GODWIT_RUN=$tmp/a/run timeout 60 "$bin/godwit" run "$@" true || die "a short command fails"
+	echo $(($(date +%s%3N) - began))
+}
+staying=0 leaving=0
+for _ in $(seq 20); do
+	ms=$(ms_of --home)
+	staying=$((staying + ms))
+	ms=$(ms_of --node b)
+	leaving=$((leaving + ms))
+done
+[ $leaving -lt $((2 * staying + 2500)) ] || die "short commands wait for others that have ended: $leaving ms against $staying"
 
 echo "8. a speed that was measured too low is raised, and a higher one stays"
 start_with_speed()
