@@ -52,8 +52,10 @@ static void pass_to_joiner(const struct input *in)
 	struct wire_msg m;
 	char key;
 
-	if (carry_frame(false, pair[0], &in->h, in->body, &out) < 0 || in->h.type != WIRE_JOIN_GRANT)
+	if (carry_frame(false, pair[0], &in->h, in->body, &out) < 0 || in->h.type != WIRE_JOIN_GRANT) {
+		must(recv(pair[1], &key, 1, 0) <= 0); /* an empty key would be taken for the next request */
 		return;
+	}
 	must(wire_frame_decode(&m, buf_head(&out), out.len) == 0 && !m.join_grant.ca_key.len);
 	must(recv(pair[1], &key, 1, 0) == 1);
 }
