@@ -98,8 +98,10 @@ EDITING = [
     (['done', 'Enter'], '1\n2\n3\n$'),
     (['C-l'], '=$'),
 ]
+# While a question to the terminal is open, vim peeks for the answer before it stops. If it pauses for a millisecond just then,
+# it waits for a key instead, also without Godwit: inchar_loop() in its ui.c. So it asks none.
 VIM = [
-    (['vim.tiny -u NONE -i NONE -N text', 'Enter'], '"text"'),
+    (['vim.tiny -u NONE -i NONE --cmd "set t_RV= t_u7=" -N text', 'Enter'], '"text"'),
     (['ifirst line', 'Enter', 'second line', 'Enter', 'third', 'Escape'], 'third'),
     ([':%s/line/LINE/g', 'Enter'], 'second LINE'),
     (['ggyyGp', 'u', 'C-r', '.'], 'first LINE'),
