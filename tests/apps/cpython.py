@@ -188,11 +188,24 @@ def one(y, python, module, rng):
     return bad, moves, f'{word} {told}'
 
 
+def shrink_sockets() -> None:
+    """test_socket fills sockets against the clock, once within a second. The usual 4 MB take a guest thousands of trips."""
+    promises.own_network()
+    with open('/proc/sys/net/ipv4/tcp_wmem', 'w') as f:
+        f.write('4096 16384 131072')
+
+
 def run(argv):
     rng = promises.seed_of(argv)
     python = tests_of_python()
     names = promises.names_of(argv)
-    apps.all_moved(names or MODULES, None if names else MEAN, lambda y, name: one(y, python, name, promises.luck_of(rng, name)))
+
+    def all_moved(modules: list[str]) -> None:
+        apps.all_moved(modules, None if names else MEAN, lambda y, name: one(y, python, name, promises.luck_of(rng, name)))
+    all_moved([module for module in names or MODULES if module != 'test_socket'])
+    if 'test_socket' in (names or MODULES):
+        shrink_sockets()
+        all_moved(['test_socket'])
 
 
 promises.main(run)

@@ -29,7 +29,6 @@ import yard  # noqa: E402
 
 PROGRAMS = f'{yard.BUILD.removesuffix("-fuzz")}/tests/programs'  # a guest cannot have libFuzzer's instruments
 USER = 61111
-CLONE_NEWNET = 0x40000000
 CASE_SECONDS = 1.0
 # Not the end of an empty array, NULL + 0, to which only clang objects.
 CRASH = re.compile('FUZZ: a program has crashed|ERROR: AddressSanitizer|runtime error: (?!applying zero offset)')
@@ -66,8 +65,7 @@ class Moves:
     programs = {'shepherd': ['godwit-shepherd'], 'agent': ['godwit-agent']}
 
     def __init__(self, plan: Plan) -> None:
-        assert promises.LIBC.unshare(CLONE_NEWNET) == 0, 'no network namespace'
-        subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+        promises.own_network()
         self.plan, self.y, self.read = plan, promises.start_yard(plan.dir), 0
         self.y.send(f'checkpoints 2 0 {os.environ.get("TMPDIR", "/var/tmp")}')
         self.works = sorted(name for name in os.listdir(PROGRAMS) if '.' not in name)

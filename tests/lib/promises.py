@@ -30,6 +30,7 @@ HOSTS = ['h1', 'h2', 'h3']
 LOGGED_MOST = 20  # errors and warnings of the helpers that are shown for a case that fails
 WRONG_MOST = 4  # cases of a test: one may spoil the yard for all others, and each of those takes its deadline
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
+CLONE_NEWNET = 0x40000000
 CLONE_NEWNS, CLONE_NEWIPC, CLONE_NEWPID, MS_REC, MS_PRIVATE = 0x20000, 0x8000000, 0x20000000, 0x4000, 0x40000
 # Refusals that a test of promises may meet and that say nothing against them: it is there already, it has just ended or is
 # about to, it is in the middle of a vfork() or an exec.
@@ -49,6 +50,12 @@ def start_yard(programs=f'{yard.BUILD}/src'):
     inherited = dict(os.environ, TMPDIR=tempfile.gettempdir())
     inherited.update([MARK.split('=')])
     return yard.Yard(env=inherited, programs=programs)
+
+
+def own_network() -> None:
+    """For this process and all that it starts from now on: nothing but loopback."""
+    assert LIBC.unshare(CLONE_NEWNET) == 0, 'no network namespace'
+    subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True, timeout=60)
 
 
 def parts_of_test():
