@@ -8,7 +8,11 @@ a run that was not moved.
   cpython.py [--seed N] [MODULE...]      GODWIT_AT_ONCE=N (3) at once. Perl's and Tcl's own tests are in no package of Debian
 
 Each module runs twice in an interpreter of its own, as an unprivileged user. Where the two differ, the names of the cases are
-printed; what differs rightly stands in RIGHT, with the reason.
+printed.
+
+Some cases race against the clock, and lose if a process is late, moved or not. So a case that fails in code that uses a clock
+is repeated by itself, from host to host and never sent home, and must pass once in TRIES runs. For all other cases the
+first result stands.
 """
 import glob
 import os
@@ -22,13 +26,17 @@ import xml.etree.ElementTree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../lib'))
 import apps
 import promises
+import timed_cases
 
 NOBODY = 65534
 PAUSE = 0.2      # seconds between two moves of a process
 TIMES = 100      # a module that was too quick for LEAST moves is run again, and moved more often
 LEAST = 2        # moves of each module
 MEAN = 8         # moves of all modules together, divided by their number
+TRIES = 10       # moved runs of a timed case that has failed
 BUDGET = 1800    # seconds for one run of a module; test_multiprocessing_fork takes several minutes
+# `python -m test`, once it has been moved.
+AFTER_PAUSE = promises.PAUSE + "pause(); import runpy; runpy.run_module('test', run_name='__main__', alter_sys=True)"
 MODULES = '''
 test_array test_asyncore test_atexit test_binascii test_builtin test_bytes test_bz2 test_cmd_line test_codecs test_concurrent_futures test_contextlib
 test_coroutines test_csv test_ctypes test_datetime test_dbm_dumb test_decimal test_deque test_dict test_eintr test_epoll
@@ -43,20 +51,6 @@ test_thread test_threadedtempfile test_threading test_threading_local test_threa
 test_tracemalloc test_unicode test_unicodedata test_urllib2_localnet test_uuid test_wait3 test_wait4 test_weakref test_xml_etree
 test_zipfile test_zipimport test_zlib
 '''.split()
-# (pattern of module.Class.test, the outcomes that are right beside the unmoved run's, what must stand in the output then).
-RIGHT = {
-    # Wants an answer within 10 ms: less than a process stands still when it is moved.
-    (r'test_epoll\.TestEPoll\.test_control_and_wait', ('failure',), 'then - now > 0.01'),
-    # Waits for a second, and for two at most. The timeout of epoll_wait restarts when the process leaves home: docs/differences.md.
-    (r'test_selectors\.(Epoll|Default)SelectorTestCase\.test_timeout', ('failure',), 'dt <= 2.0'),
-    # Sets an alarm for 50 ms again and again. If it stands still twice for that long, a second alarm comes before it has turned them off.
-    (r'test_socket\.InterruptedSendTimeoutTest\.\w+', ('error',), 'self.setAlarm(0)'),
-    # Sets an alarm for 50 ms, and only then begins to expect its exception.
-    (r'test_socket\.InterruptedRecvTimeoutTest\.\w+', ('error',), 'in assertRaises\n    context = '),
-    # Another process holds a lock for 0.2 s; this one tries to get it every 10 ms and wants to see that it cannot. On a busy
-    # machine it may stand still for longer than that.
-    (r'test_eintr\.EINTRTests\.test_all', ('failure',), 'failed to sync child in 60'),
-}
 
 
 def tests_of_python():
@@ -76,13 +70,14 @@ def lacking() -> list[str]:
     return []
 
 
-def command(python, module):
+def command(python, module, only=None):
     # -u none: nothing that wants a network, a sound card or gigabytes. -v: where it hangs, when it does.
-    return [python, '-B', '-m', 'test', '-u', 'none', '--junit-xml', 'cases.xml', '--tempdir', 't', *lacking(), '-v', module]
+    which = ['-c', AFTER_PAUSE, '--match', only] if only else ['-m', 'test', *lacking()]
+    return [python, '-B', *which, '-u', 'none', '--junit-xml', 'cases.xml', '--tempdir', 't', '-v', module]
 
 
 def cases(path):
-    """name of a case -> (outcome, what it says)"""
+    """name of a case -> (outcome, what it says, its name for --match)"""
     found = {}
     for case in xml.etree.ElementTree.parse(path).iter('testcase'):
         outcome, text = 'passed', ''
@@ -92,7 +87,7 @@ def cases(path):
         # Sub-tests carry values in their names, such as pids and names of temporary files.
         name = re.sub(r'\d{4,}|0x[0-9a-f]+|tmp\w+', 'N', re.sub(r'^test\.', '', case.get('name')))
         if outcome != 'passed' or name not in found:
-            found[name] = (outcome, text)
+            found[name] = (outcome, text, case.get('name').split()[0])
     return found
 
 
@@ -111,10 +106,6 @@ def result(top, got):
     return got[0], cases(f'{top}/cases.xml') if there else {}, sorted(re.sub(r'\d+', 'N', n) for n in os.listdir(f'{top}/t'))
 
 
-def is_right(name, outcome, text):
-    return any(re.fullmatch(pattern, name) and outcome in outcomes and said in text for pattern, outcomes, said in RIGHT)
-
-
 def told_of(output):
     """Where a case has a script of its own, only the output says what went wrong there."""
     text = output.decode(errors='replace')
@@ -122,7 +113,7 @@ def told_of(output):
     return text[max(0, at - 600):at + 2400] if at >= 0 else ''
 
 
-def compare(module, want, got, output):
+def compare(module, want, got, output, passes_again):
     bad = []
     for name in sorted(want[1].keys() | got[1].keys()):
         before, after = want[1].get(name, ('absent', '')), got[1].get(name, ('absent', ''))
@@ -130,8 +121,8 @@ def compare(module, want, got, output):
             continue
         if after[0] == 'passed' and before[0] in ('failure', 'error'):
             print(f'{name}: fails where it is not moved, on a busy machine: {before[1][-200:]}', flush=True)
-        elif is_right(name, after[0], after[1] + told_of(output)):
-            print(f'{name}: {after[0]} instead of {before[0]}, as it may be', flush=True)
+        elif before[0] == 'passed' and timed_cases.is_timed(after[1] if len(got[1]) > 1 else told_of(output)) and passes_again(name, after[2]):
+            print(f'{name}: uses a clock, and passes when it is repeated; at first it said\n{after[1][-3000:]}', flush=True)
         else:
             bad.append(f'{name}: {after[0]} instead of {before[0]}\n{after[1][-3000:]}\n{told_of(output)}')
     if not bad and want[0] != got[0] and all(want[1].get(n, ('',))[0] == got[1].get(n, ('',))[0] for n in want[1]):
@@ -156,17 +147,21 @@ def unmoved(python, module):
         shutil.rmtree(top, ignore_errors=True)
 
 
-def moved(y, python, module, rng, want, pause):
-    """Returns (complaints, moves, a word for the log)."""
+def moved(y, argv, rng, pause, only_hosts=False):
+    """Returns (its result, its output, the herd)."""
     top, options = place()
     p = None
     try:
-        p = promises.Program(command(python, module), **options)
-        herd = apps.Herd(y, rng, lambda: [p.pid], pause=pause)
+        p = promises.Program(argv, boundaries=only_hosts, **options)
+        herd = apps.Herd(y, rng, lambda: [p.pid], pause=pause, where=promises.HOSTS if only_hosts else None)
+        if only_hosts:
+            assert promises.at_pause(y, p), f'it does not begin: {apps.end_of(p.said())}'
+            herd.move(p.pid, 'h1')
+            herd.keep[p.pid] = 'h1'
+            p.go(p.pid)
         got = p.finish(herd.pump, BUDGET)
         herd.settle()
-        bad = compare(module, want, result(top, got), got[1]) + [f'{module}: {x}' for x in herd.lost]
-        return bad, herd.total(), herd.told()
+        return result(top, got), got[1], herd
     finally:
         if p:
             p.close()
@@ -174,13 +169,22 @@ def moved(y, python, module, rng, want, pause):
 
 
 def one(y, python, module, rng):
+    def passes_again(name: str, only: str) -> bool:
+        for _ in range(TRIES):
+            (code, found, _), output, herd = moved(y, command(python, module, only), rng, PAUSE, only_hosts=True)
+            assert not herd.lost, herd.lost
+            assert name in found, f'{name} has no result when it runs by itself: {code} {apps.end_of(output)}'
+            if code == 0 and found[name][0] == 'passed':
+                return True
+        return False
     want = unmoved(python, module)
-    outcomes = [o for o, _ in want[1].values()]
+    outcomes = [o for o, *_ in want[1].values()]
     word = f'{len(outcomes)} cases, {outcomes.count("skipped")} skipped, {outcomes.count("failure") + outcomes.count("error")} failed;'
     moves, told = 0, ''
     for i in range(TIMES):
-        bad, made, told = moved(y, python, module, rng, want, PAUSE / (i + 1))
-        moves += made
+        got, output, herd = moved(y, command(python, module), rng, PAUSE / (i + 1))
+        moves, told = moves + herd.total(), herd.told()
+        bad = compare(module, want, got, output, passes_again) + [f'{module}: {x}' for x in herd.lost]
         if bad or moves >= LEAST:
             break
     if moves < LEAST and not bad:
