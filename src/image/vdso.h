@@ -68,6 +68,10 @@ int vdso_patch(uint8_t *image, size_t n, struct vdso_copy *c, struct err *e) _mu
  * then put at the function's entry, or back at its caller. t reads its memory; end: of the image. */
 int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct regs *regs) _must_check_;
 
+/* May a handler return to ip on a host? If not, its frame is one of home's, and points into a function that the copy
+ * lacks. t and end as above. */
+bool vdso_can_resume(const struct vdso_copy *c, uint64_t end, struct tracee *t, uint64_t ip);
+
 /* Address of a `syscall` instruction in the stub, 0 without a stub. Only the stub's own code and the agent come there.
  */
 uint64_t vdso_stub_call(const struct vdso_copy *c);

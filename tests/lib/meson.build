@@ -16,6 +16,7 @@ endforeach
 shared_module('clock-lies', 'clock-lies.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('keeps-flags', 'keeps-flags.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('signal-tracee', 'signal-tracee.c', name_prefix : '', override_options : ['b_sanitize=none'])
+shared_module('steps-vdso', 'steps-vdso.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-pagemap-scan', 'no-pagemap-scan.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-droppable', 'no-droppable.c', name_prefix : '', override_options : ['b_sanitize=none'])
 shared_module('no-force', 'no-force.c', name_prefix : '', override_options : ['b_sanitize=none'])

@@ -30,6 +30,7 @@
 #include <string.h>
 
 #include "base/fault.h"
+#include "image/vdso.h"
 #include "wire/reasons.h"
 
 #define STARVED_MOST 50
@@ -136,6 +137,11 @@ static bool sets_stack(const struct guest_thread *g, const struct sigframe_stack
 	       (g->stack_is == STACK_TOLD && (frame->sp != g->stack.sp || frame->size != g->stack.size));
 }
 
+static bool can_resume(struct agent *a, uint64_t ip)
+{
+	return vdso_can_resume(&a->b.copy, a->b.head.vdso_end, main_tracee(a), ip);
+}
+
 int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct sigframe_memory mem = frame_memory(g->a);
@@ -151,7 +157,7 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 	if (!g->returns)
 		return -ENOMEM;
 	r = sigframe_pop(g->returns, agent_stack_pointer(g), &mask, &stack, &mem);
-	if (r < 0 || sets_stack(g, &stack))
+	if (r < 0 || sets_stack(g, &stack) || !can_resume(g->a, REG_IP(&g->returns->regs)))
 		return 0;
 	memset(ask.data.args, 0, sizeof(ask.data.args));
 	ask.data.args[0] = mask;

@@ -76,6 +76,12 @@ int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct
 	return 0;
 }
 
+/* A patch is one instruction, and all others fail: close_code(). */
+bool vdso_can_resume(const struct vdso_copy *c, uint64_t end, struct tracee *t, uint64_t ip)
+{
+	return true;
+}
+
 uint64_t vdso_stub_call(const struct vdso_copy *c)
 {
 	return c->stub ? c->stub + vdso_stub_functions[0].end - SYSCALL_SIZE : 0;

@@ -61,9 +61,9 @@ static void patch(uint8_t *image, uint64_t value, size_t k, struct vdso_copy *c)
 	put_entry(image + value, functions[k].nr);
 }
 
-/* Whoever was interrupted by a signal in the midst of the function at home returns there when its handler has ended
- * here, or by a saved context. What follows the entry reads home's vvar, which is not here: it is to fail at once, by
- * hlt, so that the thread goes on at home. */
+/* Whoever was interrupted by a signal in the midst of the function at home may return there by a saved context. What
+ * follows the entry reads home's vvar, which is not here: it is to fail at once, by hlt, so that the thread goes on at
+ * home. */
 static void close_rest(uint8_t *image, size_t from, size_t to)
 {
 	memset(image + from, 0xf4, to - from);
@@ -144,6 +144,23 @@ int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct
 	regs->orig_rax = REG_NO_CALL;
 	regs->rip = entry;
 	return 0;
+}
+
+/* Only at an entry. Behind it, home's instructions begin in the midst of the patch's; and the functions that it calls
+ * have no symbols, so they are not closed. */
+bool vdso_can_resume(const struct vdso_copy *c, uint64_t end, struct tracee *t, uint64_t ip)
+{
+	uint8_t around[2 * VDSO_ENTRY_SIZE - 1];
+	uint64_t entry;
+
+	if (ip < c->at || ip >= end)
+		return true;
+	for (size_t f = 0; f < VDSO_FUNCTIONS; f++) {
+		if (ip == c->entry[f])
+			return true;
+	}
+	return tracee_read(t, ip - 7, around, sizeof(around)) == 0 && vdso_place(around, ip, &entry) == VDSO_RESTART &&
+	       entry == ip;
 }
 
 uint64_t vdso_stub_call(const struct vdso_copy *c)
