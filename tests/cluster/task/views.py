@@ -398,11 +398,13 @@ def look():
     ns = [os.readlink('/proc/self/ns/' + n) for n in sorted(os.listdir('/proc/self/ns'))]
     names = [os.path.basename(os.readlink('/proc/self/' + n)) for n in ('exe', 'cwd', 'root', f'fd/{f}')]
     with open('/proc/self/exe', 'rb') as exe: head = exe.read(4)
-    return ns, names, head, text(f'fdinfo/{f}'), text('mountinfo'), text('cgroup'), os.stat('/proc/self/exe').st_ino, sorted(os.listdir('/proc/self'))
+    return ns, names, head, text(f'fdinfo/{f}'), text('cgroup'), os.stat('/proc/self/exe').st_ino, sorted(os.listdir('/proc/self'))
 before = look()
 pause()
 now = look()
-print(now == before, now[1:3], sorted(os.listdir('/proc/self/task')) == [str(me)])
+print([(a, b) for a, b in zip(now, before) if a != b], now[1:3], sorted(os.listdir('/proc/self/task')) == [str(me)])
+# Other programs mount and unmount meanwhile. Its parent is at home.
+assert any(text('mountinfo') == text(f'/proc/{os.getppid()}/mountinfo') != '' for _ in range(1000))
 print(os.fstat(os.open('/proc/self/ns/mnt', os.O_RDONLY)).st_ino == int(now[0][sorted(os.listdir('/proc/self/ns')).index('mnt')][5:-1]))
 '''),
     'machine': (0, None, '''
