@@ -80,6 +80,24 @@ int text_decode(const char *bytes, size_t n, char **ret, struct err *e)
 	return 0;
 }
 
+size_t text_without_comment(const char *line, size_t n)
+{
+	char quote = '\0';
+	size_t i;
+
+	for (i = 0; i < n; i++) {
+		if (quote)
+			quote = line[i] == quote ? '\0' : quote;
+		else if (i && (line[i] == '"' || line[i] == '\'') && strchr(" \t=:", line[i - 1]))
+			quote = line[i];
+		else if ((line[i] == '#' || line[i] == ';') && (!i || line[i - 1] == ' ' || line[i - 1] == '\t'))
+			break;
+	}
+	while (i && (line[i - 1] == ' ' || line[i - 1] == '\t'))
+		i--;
+	return i;
+}
+
 int text_read(const char *path, size_t max, char **ret, struct err *e)
 {
 	_cleanup_free_ char *bytes = NULL;

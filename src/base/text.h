@@ -14,7 +14,10 @@
 /* The whole file as UTF-8, each line ending with \n, without a mark; the caller frees it. -errno with e, a sentence
  * without the file's name; -EFBIG above max bytes. */
 int text_read(const char *path, size_t max, char **ret, struct err *e) _must_check_;
-/* The same for n bytes that were read already. */
+/* Returns the length of a line of n bytes without its comment and the blanks at its end. A comment starts with ; or #
+ * at the start or behind a blank, unless that stands in quotes. */
+size_t text_without_comment(const char *line, size_t n);
+/* As text_read(), for n bytes that were read already. */
 int text_decode(const char *bytes, size_t n, char **ret, struct err *e) _must_check_;
 
 /* How many bytes at p are one character that commands a terminal, or turns round the order in which it shows text? */

@@ -33,8 +33,22 @@ chmod 755 "$work"
 mkdir -m 777 "$work/shared"
 export HOME=$work/shared
 up 3 --cpus-per-node 1
+mkdir "$HOME/.openmpi"
+echo 'btl_tcp_if_exclude = docker0' >"$HOME/.openmpi/mca-params.conf"
+try excluding mpicc.openmpi mpirun.openmpi
+rm -r "$HOME/.openmpi"
 try openmpi mpicc.openmpi mpirun.openmpi
 for prefix in ${GODWIT_MPI:-}; do
 	try "$(basename "$prefix")" "$prefix/bin/mpicc" "$prefix/bin/mpirun" "-Wl,-rpath,$prefix/lib"
 done
+
+# Open MPI has a slot for each core, and is shown two processors as the threads of one core.
+if [ "$(nproc)" -gt 1 ]; then
+	godwit sandbox down >/dev/null
+	up 2 --cpus-per-node 2
+	two_nodes() { [ "$(on -u games n1 godwit nproc)" = 4 ]; }
+	wait_for "both nodes count" 60 two_nodes
+	says "more ranks than cores" 0 "2 ranks" on -u games n1 env HWLOC_SYNTHETIC='package:1 core:1 pu:2' HWLOC_THISSYSTEM=1 \
+		godwit run mpirun.openmpi -n 2 "$work/openmpi.program" "$work/shared/openmpi.plain" </dev/null
+fi
 result

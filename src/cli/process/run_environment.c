@@ -1,30 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * See run_environment.h. Sockets are slower than shared memory, so a job that fits at home gets no variables unasked.
- * Must not: name a program or a variable; variables.conf does.
- */
+/* See run_environment.h. */
 #include "run_environment.h"
 
-#include <ctype.h>
+#include <argz.h>
 #include <errno.h>
-#include <limits.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "base/clock.h"
-#include "base/output.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
-#include "nproc.h"
 #include "cli/core/out.h"
+#include "nproc.h"
+#include "run_mpi.h"
 #include "variables.h"
 
-#define VERSION_NS (20 * NSEC_PER_SEC) /* from a slow file server */
-#define VERSION_MAX 256
-#define VERSION_SHOWN 60
-#define WORD_MAX 128
+static constexpr size_t PARALLEL_MAX = 4 << 20; /* GNU parallel is a script of about 500 KB. */
 
 static int set_and_tell(const struct variables *v, enum variables_kind kind, unsigned cpus, const char *purpose,
 			struct err *e)
@@ -49,8 +43,6 @@ static int set_and_tell(const struct variables *v, enum variables_kind kind, uns
 	return 0;
 }
 
-/* ---- the command line of a launcher ------------------------------------------------------------------------------ */
-
 static bool is_executable(const char *path)
 {
 	struct stat st;
@@ -58,118 +50,88 @@ static bool is_executable(const char *path)
 	return stat(path, &st) == 0 && S_ISREG(st.st_mode) && access(path, X_OK) == 0;
 }
 
-/* Launchers also look in the working directory. */
-static bool is_program(const char *word)
+bool run_find_program(const char *name, char ret[static PATH_MAX])
 {
-	const char *dirs = getenv("PATH");
-	char path[PATH_MAX];
+	if (strchr(name, '/'))
+		return snprintf(ret, PATH_MAX, "%s", name) < PATH_MAX && is_executable(ret);
+	for (const char *dirs = getenv("PATH"); dirs && *dirs;) {
+		int n = (int)strcspn(dirs, ":");
 
-	while (dirs && *dirs && !strchr(word, '/')) {
-		size_t n = strcspn(dirs, ":");
-
-		(void)snprintf(path, sizeof(path), "%.*s/%s", (int)n, dirs, word);
-		if (is_executable(path))
+		if (snprintf(ret, PATH_MAX, "%.*s/%s", n ? n : 1, n ? dirs : ".", name) < PATH_MAX &&
+		    is_executable(ret))
 			return true;
 		dirs += n + !!dirs[n];
 	}
-	return is_executable(word);
+	return false;
 }
 
-/* `word` up to its =, with a prefix. */
-static bool names(const struct variables *v, enum variables_kind kind, const char *prefix, const char *word)
+/* Says whether the command is GNU parallel, and not in the role of a semaphore. Other programs have that name, too. */
+static bool runs_parallel_jobs(char *const *argv)
 {
-	char name[WORD_MAX];
+	_cleanup_free_ char *text = nullptr;
+	char path[PATH_MAX];
 
-	(void)snprintf(name, sizeof(name), "%s%.*s", prefix, (int)strcspn(word, "="), word);
-	return variables_match(v, kind, name);
+	if (strcmp(basename(argv[0]), "parallel") != 0)
+		return false;
+	for (char *const *word = argv + 1; *word; word++)
+		if (fnmatch("--@(sem*|fg|bg|wait|id|st)?(=*)", *word, FNM_EXTMATCH) == 0)
+			return false;
+	return run_find_program(argv[0], path) && file_read_all(path, PARALLEL_MAX, &text, nullptr) == 0 &&
+	       strstr(text, "GNU parallel");
 }
 
-/* How many ranks it is to start on this machine; 0 also if it is to use others. A ":" begins another program. */
-static long ranks_here(const struct variables *v, char **argv)
+/* Inserts options behind the command's name, where the user's own override them. They stay allocated until the exit. */
+static int insert_options(struct cli *cx, const char *options)
 {
-	bool options = true;
-	long ranks = 0;
+	static char *words, **argv;
+	size_t size, n;
 
-	for (char **variable = environ; *variable; variable++)
-		if (names(v, VARIABLES_HOSTS, "$", *variable))
-			return 0;
-	for (char **word = argv + 1; *word; word++) {
-		const char *value = strchr(*word, '=') ? strchr(*word, '=') + 1 : word[1];
-
-		if (!options || **word != '-')
-			options = options ? !is_program(*word) : !strcmp(*word, ":");
-		else if (names(v, VARIABLES_HOSTS, "", *word))
-			return 0;
-		else if (value && names(v, VARIABLES_RANKS, "", *word))
-			ranks += (int)strtol(value, NULL, 10);
-	}
-	return ranks;
+	if (argz_create_sep(options, ' ', &words, &size) != 0)
+		return -ENOMEM;
+	n = argz_count(words, size);
+	argv = calloc((size_t)cx->argc + n + 1, sizeof(*argv));
+	if (!argv)
+		return -ENOMEM;
+	argv[0] = cx->argv[0];
+	argz_extract(words, size, argv + 1);
+	memcpy(argv + 1 + n, cx->argv + 1, (size_t)cx->argc * sizeof(*argv));
+	cx->argv = argv;
+	cx->argc += (int)n;
+	return 0;
 }
 
-static void ask_version(const char *launcher, char ret[static VERSION_MAX])
+/* PARALLEL is never exported: with it `sem` is no mutex, and many makefiles have a variable of that name. */
+static int widen_parallel(struct cli *cx, struct variables *v, unsigned cpus)
 {
-	char *to = ret;
+	const char *value = variables_value(v, VARIABLES_WIDE, "PARALLEL");
+	_cleanup_free_ char *options = variables_fill_in(value ? value : "", cpus);
 
-	(void)!output_of((const char *const[]){launcher, "--version", NULL}, VERSION_NS, ret, VERSION_MAX);
-	for (const char *from = ret; *from; from++)
-		if (!isspace((unsigned char)*from))
-			*to++ = *from;
-		else if (to > ret && to[-1] != ' ')
-			*to++ = ' ';
-	*to = '\0';
-}
-
-/* ---- which sets are due ------------------------------------------------------------------------------------------ */
-
-static bool is_launcher(const struct variables *v, const char *command)
-{
-	const char *slash = strrchr(command, '/');
-
-	return variables_match(v, VARIABLES_LAUNCHER, slash ? slash + 1 : command);
-}
-
-static bool needs_cluster(const struct cli *cx, const struct variables *v)
-{
-	long ranks = cli_given(cx, "pin") || !is_launcher(v, cx->argv[0]) ? 0 : ranks_here(v, cx->argv);
-	_cleanup_json_ json_t *count = ranks > 1 ? nproc_ask(cx->at) : NULL;
-	double home = out_num(count, "home");
-
-	return (double)ranks > home && out_num(count, "processors") > home;
-}
-
-static int prepare_mpi(const struct cli *cx, const struct variables *v, struct err *e)
-{
-	bool asked = cli_given(cx, "mpi");
-	char version[VERSION_MAX] = "";
-
-	if (!asked && !needs_cluster(cx, v))
+	variables_change(v, "PARALLEL", "");
+	if (!options)
+		return -ENOMEM;
+	if (!*options || getenv("PARALLEL") || !runs_parallel_jobs(cx->argv))
 		return 0;
-	if (is_launcher(v, cx->argv[0]))
-		ask_version(cx->argv[0], version);
-	if (is_launcher(v, cx->argv[0]) && !variables_match(v, VARIABLES_SOUND, version)) {
-		text_defuse(version);
-		(void)fprintf(stderr, "godwit: this MPI (\"%.*s\") is not known to work over sockets, and may hang%s\n",
-			      VERSION_SHOWN, version,
-			      asked ? "" : " with them; so its ranks stay here. --mpi tries it all the same");
-		if (!asked)
-			return 0;
-	}
-	return set_and_tell(v, VARIABLES_MPI, 0, "so that ranks can move", e);
+	text_defuse(options);
+	(void)fprintf(stderr, "godwit: it passes %s to parallel\n", options);
+	return insert_options(cx, options);
 }
 
-static int prepare_wide(const struct cli *cx, const struct variables *v, struct err *e)
+static int prepare_wide(struct cli *cx, struct variables *v, struct err *e)
 {
 	_cleanup_json_ json_t *count = nproc_ask(cx->at);
 	unsigned cpus = (unsigned)out_num(count, "processors");
 	char purpose[40];
 
+	if (!count || widen_parallel(cx, v, cpus) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
 	(void)snprintf(purpose, sizeof(purpose), "for %u processor%s", cpus, cpus == 1 ? "" : "s");
-	return count ? set_and_tell(v, VARIABLES_WIDE, cpus, purpose, e) : err_set(e, -ENOMEM, "out of memory");
+	return set_and_tell(v, VARIABLES_WIDE, cpus, purpose, e);
 }
 
-int run_environment(const struct cli *cx, struct err *e)
+int run_environment(struct cli *cx, struct err *e)
 {
 	_cleanup_(variables_release) struct variables v = {0};
+	const char *purpose;
 	int r = variables_load(&v, e);
 
 	if (r < 0 && !cli_given(cx, "wide") && !cli_given(cx, "mpi")) {
@@ -178,5 +140,6 @@ int run_environment(const struct cli *cx, struct err *e)
 	}
 	if (r == 0 && cli_given(cx, "wide"))
 		r = prepare_wide(cx, &v, e);
-	return r < 0 ? r : prepare_mpi(cx, &v, e);
+	purpose = r < 0 ? nullptr : run_mpi_choose(cx, &v);
+	return purpose ? set_and_tell(&v, VARIABLES_MPI, 0, purpose, e) : r;
 }

@@ -3,11 +3,15 @@
 #ifndef GODWIT_CLI_RUN_ENVIRONMENT_H
 #define GODWIT_CLI_RUN_ENVIRONMENT_H
 
+#include <limits.h>
 #include "base/err.h"
 
 struct cli;
 
-/* Says on standard error what it has set. -errno with e: an option cannot be obeyed. */
-int run_environment(const struct cli *cx, struct err *e) _must_check_;
+/* Says on standard error what it has set, and may add options to cx->argv. -errno with e: an option cannot be obeyed.
+ */
+int run_environment(struct cli *cx, struct err *e) _must_check_;
+/* Finds the file that execvp(3) would execute. */
+bool run_find_program(const char *name, char ret[static PATH_MAX]);
 
 #endif

@@ -6,11 +6,10 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
-#include "base/file.h"
+#include "base/text.h"
 
 #define FILE_MAX (1U << 20)
-#define BLANKS " \t\r"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define BLANKS " \t"
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define CPUS "{cpus}"
 
@@ -23,9 +22,13 @@ struct variables_row {
 };
 
 static const char *const kinds[] = {
-    [VARIABLES_WIDE] = "wide",   [VARIABLES_MPI] = "mpi",     [VARIABLES_LAUNCHER] = "launcher",
-    [VARIABLES_RANKS] = "ranks", [VARIABLES_HOSTS] = "hosts", [VARIABLES_SOUND] = "sound",
+    [VARIABLES_WIDE] = "wide",     [VARIABLES_MPI] = "mpi",     [VARIABLES_LAUNCHER] = "launcher",
+    [VARIABLES_RANKS] = "ranks",   [VARIABLES_HOSTS] = "hosts", [VARIABLES_SOUND] = "sound",
+    [VARIABLES_BROKEN] = "broken", [VARIABLES_VALUE] = "value", [VARIABLES_PAIR] = "pair",
 };
+
+/* These lines of earlier defaults break jobs. An administrator's file may be a copy of those, so they are ignored. */
+static const char *const withdrawn[] = {"launcher mpirun*", "launcher mpiexec*"};
 
 void variables_release(struct variables *v)
 {
@@ -52,10 +55,15 @@ static int add_line(struct variables *v, const char *line, struct err *e)
 	size_t n = strcspn(line, BLANKS), kind = 0;
 	struct variables_row *rows;
 
+	for (size_t i = 0; i < ARRAY_SIZE(withdrawn); i++)
+		if (!strcmp(line, withdrawn[i]))
+			return 0;
 	while (kind < ARRAY_SIZE(kinds) && (strlen(kinds[kind]) != n || strncmp(kinds[kind], line, n) != 0))
 		kind++;
 	if (kind == ARRAY_SIZE(kinds) || !line[n])
-		return err_set(e, -EINVAL, "a line is wide, mpi, launcher, ranks, hosts or sound, and then its text");
+		return err_set(
+		    e, -EINVAL,
+		    "a line is wide, mpi, launcher, ranks, hosts, value, pair, sound or broken, and then its text");
 	rows = realloc(v->rows, (v->n + 1) * sizeof(*rows));
 	if (!rows)
 		return err_set(e, -ENOMEM, "out of memory");
@@ -72,13 +80,10 @@ static int add_text(struct variables *v, const char *path, char *text, struct er
 {
 	unsigned number = 1;
 
-	if (!strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)))
-		text += strlen(BYTE_ORDER_MARK);
 	for (char *line; (line = strsep(&text, "\n")); number++) {
 		line += strspn(line, BLANKS);
-		for (char *end = line + strlen(line); end > line && strchr(BLANKS, end[-1]); end--)
-			end[-1] = '\0';
-		if (*line && *line != '#' && add_line(v, line, e) < 0)
+		line[text_without_comment(line, strlen(line))] = '\0';
+		if (*line && add_line(v, line, e) < 0)
 			return err_prefix(e, "%s:%u", path, number);
 	}
 	return 0;
@@ -95,10 +100,12 @@ int variables_load(struct variables *ret, struct err *e)
 	r = own ? add_text(ret, "variables.conf", own, e) : err_set(e, -ENOMEM, "out of memory");
 	if (r < 0)
 		return r;
-	r = file_read_all(path, FILE_MAX, &added, NULL);
-	if (r == -ENOENT && path != named)
+	r = text_read(path, FILE_MAX, &added, e);
+	if (r == -ENOENT && path != named) {
+		*e = (struct err){};
 		return 0;
-	return r < 0 ? err_set(e, r, "%s cannot be read: %s", path, strerror(-r)) : add_text(ret, path, added, e);
+	}
+	return r < 0 ? err_prefix(e, "%s", path) : add_text(ret, path, added, e);
 }
 
 bool variables_match(const struct variables *v, enum variables_kind kind, const char *text)
@@ -109,16 +116,22 @@ bool variables_match(const struct variables *v, enum variables_kind kind, const 
 	return false;
 }
 
-static bool is_overridden(const struct variables *v, size_t i)
+const char *variables_value(const struct variables *v, enum variables_kind kind, const char *name)
 {
-	for (size_t later = i + 1; later < v->n; later++)
-		if (v->rows[later].kind == v->rows[i].kind && !strcmp(v->rows[later].name, v->rows[i].name))
-			return true;
-	return false;
+	for (size_t i = v->n; i--;)
+		if (v->rows[i].kind == kind && !strcmp(v->rows[i].name, name))
+			return v->rows[i].value;
+	return nullptr;
 }
 
-/* NULL: out of memory. */
-static char *fill_in(const char *value, unsigned cpus)
+void variables_change(struct variables *v, const char *pattern, const char *value)
+{
+	for (size_t i = 0; i < v->n; i++)
+		if (v->rows[i].value && fnmatch(pattern, v->rows[i].name, FNM_EXTMATCH) == 0)
+			v->rows[i].value = value;
+}
+
+char *variables_fill_in(const char *value, unsigned cpus)
 {
 	char *text = NULL;
 	size_t size;
@@ -150,13 +163,13 @@ int variables_set(const struct variables *v, enum variables_kind kind, unsigned 
 		const struct variables_row *row = &v->rows[i];
 		_cleanup_free_ char *value = NULL;
 
-		if (row->kind != kind || !*row->value || is_overridden(v, i))
+		if (row->kind != kind || !*row->value || variables_value(v, kind, row->name) != row->value)
 			continue;
 		if (getenv(row->name)) {
 			(void)fprintf(kept, " %s", row->name);
 			continue;
 		}
-		value = fill_in(row->value, cpus);
+		value = variables_fill_in(row->value, cpus);
 		if (!value || setenv(row->name, value, 0) < 0)
 			return -ENOMEM;
 		write_for_shell(set, row->name, value);

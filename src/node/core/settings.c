@@ -526,23 +526,6 @@ static bool begins_anew(const char *s)
 	return false;
 }
 
-/* What comes after a blank and ; or # is a comment, unless it stands in quotes. */
-static size_t without_comment(const char *s, size_t n)
-{
-	char quote = '\0';
-	size_t i;
-
-	for (i = 0; i < n; i++) {
-		if (quote)
-			quote = s[i] == quote ? '\0' : quote;
-		else if (i && (s[i] == '"' || s[i] == '\'') && strchr(" \t=:", s[i - 1]))
-			quote = s[i];
-		else if ((s[i] == '#' || s[i] == ';') && (!i || s[i - 1] == ' ' || s[i - 1] == '\t'))
-			return i;
-	}
-	return n;
-}
-
 static char *next_line(char *buf, int cap, void *stream)
 {
 	struct reading *r = stream;
@@ -554,9 +537,7 @@ static char *next_line(char *buf, int cap, void *stream)
 	r->go_on = blanks && !begins_anew(r->rest + blanks);
 	r->rest += r->go_on ? 0 : blanks;
 	all = strcspn(r->rest, "\n");
-	n = without_comment(r->rest, all);
-	while (n && (r->rest[n - 1] == ' ' || r->rest[n - 1] == '\t'))
-		n--;
+	n = text_without_comment(r->rest, all);
 	if (n > LINE_MAX_ || (int)n > cap - 2) {
 		mistake(r, "the line is longer than %d characters; a list may go on in indented lines", LINE_MAX_ - 1);
 		n = 0;

@@ -28,14 +28,28 @@ static unsigned long one_round(int rank, int size)
 	return sum;
 }
 
+/* Returns the sum of all ranks' numbers at rank 0. Programs that use mpi4py have such windows and threads. */
+static int sum_by_window(int rank)
+{
+	int sum[2] = {0};
+	MPI_Win window;
+
+	MPI_Win_create(sum, sizeof(sum), sizeof(*sum), MPI_INFO_NULL, MPI_COMM_WORLD, &window);
+	MPI_Win_fence(0, window);
+	MPI_Accumulate(&rank, 1, MPI_INT, 0, 0, 1, MPI_INT, MPI_SUM, window);
+	MPI_Win_fence(0, window);
+	MPI_Win_free(&window);
+	return *sum;
+}
+
 int main(int argc, char **argv)
 {
 	unsigned long first;
-	int rank, size, done = 0;
+	int rank, size, threads, sum, done = 0;
 	char path[4096];
 	FILE *f;
 
-	MPI_Init(&argc, &argv);
+	MPI_Init_thread(&argc, &argv, MPI_THREAD_MULTIPLE, &threads);
 	MPI_Comm_rank(MPI_COMM_WORLD, &rank);
 	MPI_Comm_size(MPI_COMM_WORLD, &size);
 	first = one_round(rank, size);
@@ -49,7 +63,8 @@ int main(int argc, char **argv)
 			MPI_Abort(MPI_COMM_WORLD, 3);
 		MPI_Bcast(&done, 1, MPI_INT, 0, MPI_COMM_WORLD);
 	}
+	sum = sum_by_window(rank);
 	if (rank == 0)
-		printf("%d ranks: %lx\n", size, first);
+		printf("%d ranks: %lx %d\n", size, first, sum);
 	return MPI_Finalize();
 }
