@@ -12,7 +12,6 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 #include "../base/cleanup.h"
 #include "../files/files.h"
@@ -42,10 +41,9 @@ int far_root(const char *node, char root[static PATH_MAX])
 	/* The cluster's state is of the same type, and has no nodes there. */
 	while (mounts && r < 0 && (m = getmntent(mounts)))
 		if (!strcmp(m->mnt_type, "fuse.godwit") &&
-		    snprintf(root, PATH_MAX, "%s/%s", m->mnt_dir, node) < PATH_MAX && access(root, F_OK) == 0) {
-			(void)removexattr(m->mnt_dir, FILES_TOLD_XATTR); /* the caller may just have changed files */
+		    snprintf(root, PATH_MAX, "%s/" FILES_VERBATIM "%s", m->mnt_dir, node) < PATH_MAX &&
+		    access(root, F_OK) == 0)
 			r = 0;
-		}
 	if (mounts)
 		(void)endmntent(mounts);
 	return r;

@@ -31,7 +31,7 @@ void tree_stat(const struct inode *i, const struct wire_file_entry *e, struct st
 			     .st_uid = e->uid,
 			     .st_gid = e->gid,
 			     .st_rdev = e->rdev,
-			     .st_size = (off_t)e->size,
+			     .st_size = (off_t)(i->target ? strlen(i->target) : e->size),
 			     .st_blksize = (blksize_t)(128 << 10),
 			     .st_blocks = (blkcnt_t)e->blocks,
 			     .st_atim = timespec_of(e->atime_ns),
@@ -139,29 +139,17 @@ static void ask_by_path(fuse_req_t req, fuse_ino_t ino, struct wire_files_ask *m
 		call_ask(c, m, fn);
 }
 
-static void text_told(void *arg, const struct wire_files_answer *a)
-{
-	struct call *c = arg;
-	char text[PATH_MAX + 1];
-
-	if (a->error || a->data.len > PATH_MAX) {
-		call_fail(c, a->error ? a->error : ENAMETOOLONG);
-		return;
-	}
-	memcpy(text, a->data.data, a->data.len);
-	text[a->data.len] = '\0';
-	(void)fuse_reply_readlink(c->req, text);
-	call_free(c);
-}
-
+/* The target has come with the lookup, and another target makes another inode. */
 static void read_link(fuse_req_t req, fuse_ino_t ino)
 {
-	struct wire_files_ask m = {.what = FILES_TEXT};
+	const struct inode *i = tree_inode(ino);
 
-	if (tree_inode(ino))
-		ask_by_path(req, ino, &m, text_told);
-	else
+	if (!i)
 		root_read_link(req, ino);
+	else if (i->target && strlen(i->target) < PATH_MAX)
+		(void)fuse_reply_readlink(req, i->target);
+	else
+		(void)fuse_reply_err(req, i->target ? ENAMETOOLONG : EACCES);
 }
 
 static void tree_reply_attributes(void *arg, const struct wire_files_answer *a)

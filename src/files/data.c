@@ -171,7 +171,6 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	reopen_end(c->req);
 	f->kept = f->cached = a->kept & FILES_KEPT;
 	f->is_short = a->kept & FILES_SHORT;
-	f->tickets = a->kept & FILES_TICKETS;
 	f->barred = a->kept & FILES_BARRED;
 	/* SQLite shows others what it has written to its log without fsync(), so an error must not come later. */
 	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC) || wal_is_log_name(i->name);
@@ -471,7 +470,7 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 	const struct file *f = file_of(fi);
 	struct call *c;
 
-	if ((unsigned)cmd != TICKET_IOCTL || !f || !f->tickets || !f->kept) {
+	if ((unsigned)cmd != TICKET_IOCTL || !f || !f->kept) {
 		(void)fuse_reply_err(req, ENOTTY);
 		return;
 	}

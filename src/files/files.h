@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What godwit-files and the executor that serves it agree on: the questions of FILES_ASK. Released nodes know these
- * numbers: they only grow.
+ * What godwit-files and the executor that serves it agree on: the questions of FILES_ASK.
  */
 #ifndef GODWIT_FILES_FILES_H
 #define GODWIT_FILES_FILES_H
@@ -9,18 +8,18 @@
 #include "../base/clock.h"
 
 /* path: from the root, its last part is not followed; where a file is open, `file` counts instead. An answer to what
- * makes, changes or locks a file has its entry.
+ * makes, changes or locks a file has its entry. The entry of a symbolic link comes with data: its target, and the same
+ * without each ".." that would climb above the root, both with their NUL. There is none if it may not be read.
  *
  * A question that goes by path may say what the caller takes that to lead to: -ESTALE if it does not. owner is the
  * files_identity() of the file for CHANGE, LINK, MAY, SET, UNSET and LIST, and of its directory for LOOK, MAKE,
  * REMOVE, RENAME and OPEN. size is that of the directory of `other` for RENAME and LINK, and of the file for OPEN. 0:
- * any. Version 0.1.0 ignores both.
+ * any.
  *
  * For MAKE and OPEN, uid has the bits that the caller's umask has taken from mode: a default ACL overrides it. */
 enum files_what {
 	FILES_LOOK = 1, /* the entry of path */
 	FILES_CHANGE, /* flags: enum files_change; mode, uid, gid, size, atime_ns, mtime_ns */
-	FILES_TEXT, /* data: where the symbolic link leads to */
 	FILES_MAKE, /* mode with its kind, at: a device's number, other: where a symbolic link leads to */
 	FILES_REMOVE, /* flags: those of unlinkat(2) */
 	FILES_RENAME, /* to other; flags: those of renameat2(2) */
@@ -52,22 +51,22 @@ enum files_what {
 };
 
 enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8, FILES_ATIME = 16, FILES_MTIME = 32 };
-enum files_place { FILES_AS_OPENED, FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPEND */
+enum files_place { FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPEND */
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */
 
 #define FILES_KEEP_AGAIN 1 /* the caller has dropped the content, and would keep it again: FILES_KEPT */
-#define FILES_BAR_OPENS 1 /* others wait in open(2) until FILES_CLOSE or FILES_DROPPED; version 0.1.1 ignores it */
+#define FILES_BAR_OPENS 1 /* others wait in open(2) until FILES_CLOSE or FILES_DROPPED */
 
 /* FILES_ANSWER.kept, after opening, reading and writing */
 #define FILES_KEPT 1 /* the content may be kept until FILES_WANTED */
 #define FILES_SETTLED 2 /* a later change will have another ctime */
 #define FILES_SHORT 4 /* room is short: a write may fail */
-#define FILES_TICKETS 8 /* FILES_TICKET may be asked */
 #define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
 #define FILES_BARRED 32 /* one that others use: it must not be locked */
 
-/* A godwit-files of version 0.1.1 keeps what it was told of names, until this attribute of its root is removed. */
-#define FILES_TOLD_XATTR "user.godwit.told"
+/* Before a node's name in /mfs, this gives the view in which symbolic links are as on that node. It serves as a root.
+ */
+#define FILES_VERBATIM ".."
 
 #define FILES_ROOM (256U << 20) /* below that it is; 64 times what may be on the way */
 #define FILES_AHEAD (4U << 20) /* bytes that are written before the answer has come */

@@ -93,6 +93,7 @@ void inode_loose(struct inodes *all, struct inode *i)
 		parent = i->parent;
 		if (parent)
 			(void)unname(all, find(all, parent, i->name));
+		free(i->target);
 		free(i);
 	}
 }
@@ -125,8 +126,12 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 		i = calloc(1, sizeof(*i));
 		if (!i)
 			return NULL;
-		*i = (struct inode){
-		    .node = parent->node, .serial = ++all->serial, .dev = e->dev, .ino = e->ino, .born_ns = e->born_ns};
+		*i = (struct inode){.node = parent->node,
+				    .verbatim = parent->verbatim,
+				    .serial = ++all->serial,
+				    .dev = e->dev,
+				    .ino = e->ino,
+				    .born_ns = e->born_ns};
 		if (set_name(all, i, parent, name) < 0) {
 			free(i);
 			return NULL;
@@ -136,12 +141,12 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 	return i;
 }
 
-struct inode *inode_top(struct inodes *all, const char *node)
+struct inode *inode_top(struct inodes *all, const char *node, bool verbatim)
 {
 	struct inode *i = calloc(1, sizeof(*i));
 
 	if (i)
-		*i = (struct inode){.node = node, .serial = ++all->serial, .top = true};
+		*i = (struct inode){.node = node, .serial = ++all->serial, .top = true, .verbatim = verbatim};
 	return i;
 }
 

@@ -25,6 +25,7 @@ struct inode {
 	struct inode *next; /* of the same hash */
 	struct inode *parent; /* NULL: the root of a node, or it has lost its name */
 	char *name;
+	char *target; /* of a symbolic link, as the kernel is told it; nullptr if it may not be read */
 	const char *node;
 	uint64_t dev, ino, born_ns; /* of the file there */
 	uint64_t serial; /* no other one has had it */
@@ -32,6 +33,7 @@ struct inode {
 	uint64_t looked_ns; /* the last of them */
 	uint32_t children; /* that have it as parent */
 	bool top; /* the root of a node */
+	bool verbatim; /* it lies in the view of FILES_VERBATIM */
 	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
 	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */
@@ -56,7 +58,7 @@ struct inodes {
  */
 struct inode *inode_look(struct inodes *all, struct inode *parent, const char *name, const struct wire_file_entry *e);
 /* The root of a node. node stays the caller's, and must stay. */
-struct inode *inode_top(struct inodes *all, const char *node);
+struct inode *inode_top(struct inodes *all, const char *node, bool verbatim);
 void inode_forget(struct inodes *all, struct inode *i, uint64_t lookups);
 /* It may be freed if nothing holds it: its last file was closed. */
 void inode_loose(struct inodes *all, struct inode *i);

@@ -55,7 +55,7 @@ static void catch_up(struct call *c, const struct wire_files_answer *a)
 		notice_content(c->tree->notices, (uintptr_t)c->inode, 0, 0);
 	if (tree_entry(a, &e))
 		tree_is_now(c->tree, c->inode, &e);
-	else /* a node of version 0.1.0 */
+	else /* the lock is held, although the file cannot be examined */
 		tree_doubt(c->tree, c->inode);
 }
 

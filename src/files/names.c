@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "files.h"
+#include "links.h"
 #include "reopen.h"
 #include "tree.h"
 
@@ -33,9 +34,9 @@ static void ask_in_directory(struct call *c, struct wire_files_ask *m, remote_fn
 	call_ask(c, m, fn);
 }
 
-static void give_entry(struct call *c, const struct wire_file_entry *e)
+/* Takes over the lookup that inode_look() has counted for i, which may be NULL. */
+static void give_inode(struct call *c, struct inode *i, const struct wire_file_entry *e)
 {
-	struct inode *i = inode_look(&c->tree->inodes, c->parent, c->name, e);
 	struct fuse_entry_param p = {.ino = (uintptr_t)i, .entry_timeout = S_ISDIR(e->mode) ? DIR_SECONDS : 0};
 
 	if (!i) {
@@ -51,26 +52,35 @@ static void give_entry(struct call *c, const struct wire_file_entry *e)
 	call_free(c);
 }
 
+static void give_entry(struct call *c, const struct wire_file_entry *e)
+{
+	give_inode(c, inode_look(&c->tree->inodes, c->parent, c->name, e), e);
+}
+
 static void reply_entry(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 	struct wire_file_entry e;
+	struct inode *i;
 
 	if (!tree_entry(a, &e)) {
 		call_fail(c, a->error ? a->error : EIO);
 		return;
 	}
-	give_entry(c, &e);
+	i = inode_look(&c->tree->inodes, c->parent, c->name, &e);
+	if (i && S_ISLNK(e.mode) && link_set_target(i, c->tree->dir, a->data))
+		inode_forget(&c->tree->inodes, take_ptr(i), 1);
+	give_inode(c, i, &e);
 }
 
 static void looked_up(void *arg, const struct wire_files_answer *a)
 {
 	struct wire_file_entry e;
 
-	if (tree_entry(a, &e))
+	if (tree_entry(a, &e) && S_ISREG(e.mode))
 		reopen_hold(arg, &e, give_entry);
 	else
-		call_fail(arg, a->error ? a->error : EIO);
+		reply_entry(arg, a);
 }
 
 static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
@@ -111,7 +121,7 @@ static void forget_many(fuse_req_t req, size_t count, struct fuse_forget_data *a
 
 static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev, const char *link)
 {
-	struct wire_files_ask m = {.what = FILES_MAKE, .mode = mode, .at = rdev, .other = wire_str(link)};
+	struct wire_files_ask m = {.what = FILES_MAKE, .mode = mode, .at = rdev};
 	char path[PATH_MAX + 1];
 	struct call *c = name_call(req, parent, name, path);
 
@@ -120,6 +130,7 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mod
 		return;
 	tree_changed_name(c->tree);
 	tree_apply_umask(req, &m);
+	m.other = wire_str(link_stored_target(c->parent, c->tree->dir, link));
 	ask_in_directory(c, &m, reply_entry);
 }
 

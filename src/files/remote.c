@@ -332,7 +332,6 @@ static void watch_link(void *arg)
 	r->watch = loop_add_fd(r->all->loop, link_fd(r->link), link_events(r->link) | EPOLLIN, link_event, r);
 }
 
-/* An executor of version 0.1.1 takes the first ping like any other, and ends after twelve seconds of silence. */
 void remote_opened(struct remote *r, struct link *link)
 {
 	const struct link_way way = {.run_dir = r->all->run, .node = r->node, .anew = watch_link, .arg = r};
@@ -375,13 +374,6 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
 	r->pulse = loop_add_timer(all->loop, now + NSEC_PER_SEC, pulse, r);
 	remote_open(r);
 	return r;
-}
-
-void remotes_doubt(struct remotes *all, uid_t uid)
-{
-	for (struct remote *r = all->list; r; r = r->next)
-		if (r->uid == uid)
-			r->doubted_ns = clock_mono_ns();
 }
 
 /* ---- questions -------------------------------------------------------------------------------------------------- */

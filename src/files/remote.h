@@ -57,7 +57,6 @@ struct remote {
 	uint64_t until_ns; /* a link is tried for */
 	uint64_t removed_mark;
 	uint64_t asked_ns; /* the question whose answer is being handled */
-	uint64_t doubted_ns; /* answers to earlier questions are kept no longer */
 	struct buf held; /* questions that are not sent yet */
 	struct buf unhurried; /* questions that go with the next one, or soon */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
@@ -70,7 +69,6 @@ struct remote {
 
 /* That user's link; a new one is begun when there is none. NULL: out of memory. */
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid);
-void remotes_doubt(struct remotes *all, uid_t uid); /* all that the user's links have told so far */
 /* Asks; fn may be NULL, then nothing is answered. 0, or an errno: fn is not called. */
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
 /* The same for a thread that waits for the answer, and may be killed meanwhile. */

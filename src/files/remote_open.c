@@ -13,7 +13,6 @@
 #include <sys/param.h>
 #include "../base/clock.h"
 #include "../base/log.h"
-#include "../wire/link_timeout.h"
 #include "../wire/reasons.h"
 
 #define OPEN_SECONDS 5 /* for the daemon, and as long again to connect */
@@ -107,15 +106,17 @@ static void ask(struct remote *r, const char *method, json_t *params, ask_fn fn)
 		refused(r, &e);
 }
 
-/* A daemon of version 0.1.1, which may run for a moment after an upgrade, knows no such method. */
 static void told_patience(void *arg, const json_t *reply, const struct err *e)
 {
 	struct remote *r = arg;
 	uint64_t now = clock_mono_ns(), left = (uint64_t)json_integer_value(json_object_get(reply, "left"));
 
 	r->ask = NULL;
-	r->patience_ns = reply ? (uint64_t)json_integer_value(json_object_get(reply, "seconds")) * NSEC_PER_SEC
-			       : LINK_PATIENCE_NS;
+	if (!reply) {
+		refused(r, e);
+		return;
+	}
+	r->patience_ns = (uint64_t)json_integer_value(json_object_get(reply, "seconds")) * NSEC_PER_SEC;
 	r->until_ns = left ? MIN(now + left * NSEC_PER_SEC, r->heard_ns + r->patience_ns)
 			   : MIN(r->until_ns, now + GRACE_NS);
 	ask(r, "ExecOpen", json_pack("{s:s, s:b}", "node", r->node, "files", 1), told);

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include "files.h"
 #include "tree.h"
 
@@ -111,7 +110,7 @@ static void held(void *arg, const struct wire_files_answer *a)
 void reopen_hold(struct call *c, const struct wire_file_entry *e, reopen_fn give)
 {
 	struct wire_files_ask m = {.what = FILES_OPEN, .flags = O_RDONLY};
-	struct holding *h = S_ISREG(e->mode) && of_request(c->req) ? malloc(sizeof(*h)) : NULL;
+	struct holding *h = of_request(c->req) ? malloc(sizeof(*h)) : NULL;
 	char path[PATH_MAX + 1];
 
 	c->file = h && inode_path(c->parent, c->name, path) == 0 ? file_new(c->remote) : NULL;

@@ -18,7 +18,8 @@ struct call;
 typedef void (*reopen_fn)(struct call *c, const struct wire_file_entry *e);
 
 void reopen_expect(fuse_req_t req); /* an OPEN that is about to get ESTALE */
-/* A lookup has found e. Calls give with that or with what is held, at once or later; or fails the call. */
+/* A lookup has found the regular file e. Calls give with that or with what is held, at once or later; or fails the
+ * call. */
 void reopen_hold(struct call *c, const struct wire_file_entry *e, reopen_fn give);
 uint32_t reopen_held(const struct call *c); /* for an OPEN: the number of the file that is held for it, or 0 */
 void reopen_end(fuse_req_t req); /* its thread has opened a file */

@@ -3,7 +3,7 @@
  * The root of /mfs, which has the nodes.
  *
  * It lists nothing but symbolic links, so that find, du, tar and updatedb stay on their machine. NODE leads to the
- * directory .NODE, which is there for who names it.
+ * directory .NODE, which is there for who names it, as is ..NODE (FILES_VERBATIM).
  */
 #include <errno.h>
 #include <stdio.h>
@@ -77,12 +77,16 @@ static void add_node(struct tree *t, const char *name, bool self)
 	if (!n)
 		return;
 	(void)snprintf(n->name, sizeof(n->name), "%s", name);
-	n->top = self ? NULL : inode_top(&t->inodes, n->name);
+	n->top = self ? NULL : inode_top(&t->inodes, n->name, false);
+	n->verbatim_top = self ? NULL : inode_top(&t->inodes, n->name, true);
 	n->link = LINK_NODES + t->n_nodes;
-	if (self || n->top)
+	if (self || (n->top && n->verbatim_top)) {
 		t->nodes[t->n_nodes++] = n;
-	else
-		free(n);
+		return;
+	}
+	free(n->top);
+	free(n->verbatim_top);
+	free(n);
 }
 
 /* A request about the root, which waits for the daemon's list of nodes; dir: opendir(3). */
@@ -90,16 +94,17 @@ struct root_call {
 	struct tree *tree;
 	fuse_req_t req;
 	struct fuse_file_info fi;
-	char name[65];
+	char name[sizeof(FILES_VERBATIM) + 64];
 	bool dir;
 };
 
 static void find_node(fuse_req_t req, const struct tree *t, const char *name)
 {
-	const struct tree_node *n = node_named(t, name + (*name == '.'));
+	size_t dots = strspn(name, ".");
+	const struct tree_node *n = dots <= strlen(FILES_VERBATIM) ? node_named(t, name + dots) : NULL;
 
-	if (n && (n->top || *name != '.'))
-		reply_top(req, n->link, *name == '.' ? n->top : NULL);
+	if (n && (n->top || !dots))
+		reply_top(req, n->link, !dots ? NULL : dots == 1 ? n->top : n->verbatim_top);
 	else
 		(void)fuse_reply_err(req, ENOENT);
 }
@@ -130,7 +135,7 @@ static void nodes_told(void *arg, const json_t *reply, const struct err *e)
 /* A node that has just joined may run commands here at once, and they need its files. */
 static bool list_holds(const struct tree *t, const char *name)
 {
-	uint64_t lasts = node_named(t, name + (*name == '.')) ? NODES_SECONDS * NSEC_PER_SEC : UNKNOWN_NS;
+	uint64_t lasts = node_named(t, name + strspn(name, ".")) ? NODES_SECONDS * NSEC_PER_SEC : UNKNOWN_NS;
 
 	return t->nodes_ns && clock_mono_ns() < t->nodes_ns + lasts;
 }

@@ -37,7 +37,6 @@ static const struct question {
 } known[FILES__MAX] = {
     [FILES_LOOK] = {serve_look, .names = DIRECTORY},
     [FILES_CHANGE] = {serve_change, .names = ITSELF},
-    [FILES_TEXT] = {serve_text},
     [FILES_MAKE] = {serve_make, .names = DIRECTORY},
     [FILES_REMOVE] = {serve_remove, .names = DIRECTORY},
     [FILES_RENAME] = {serve_rename, .names = DIRECTORY | OTHER_DIRECTORY},

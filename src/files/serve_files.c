@@ -74,7 +74,7 @@ int serve_open(struct scratch *s, struct asked *q)
 		q->a->kept = (flags & O_ACCMODE) == O_RDONLY ? 0 : is_short(fd);
 		return 0;
 	}
-	q->a->kept = FILES_KEPT | FILES_TICKETS | (is_settled(fd, e) ? FILES_SETTLED : 0);
+	q->a->kept = FILES_KEPT | (is_settled(fd, e) ? FILES_SETTLED : 0);
 	if (e->size && e->size <= FILES_SMALL)
 		n = pread(fd, s->data, sizeof(s->data), 0);
 	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
@@ -120,7 +120,7 @@ int serve_read(struct scratch *s, struct asked *q)
 
 static int set_place(struct opened *f, enum files_place place)
 {
-	if (place == FILES_AS_OPENED || f->appends == (place == FILES_AT_END))
+	if (f->appends == (place == FILES_AT_END))
 		return 0;
 	if (fcntl(f->fd, F_SETFL, fcntl(f->fd, F_GETFL) ^ O_APPEND) < 0)
 		return -errno;

@@ -22,17 +22,6 @@ static int64_t ns_of(const struct statx_timestamp *t)
 	return files_ns(t->tv_sec, t->tv_nsec);
 }
 
-/* The other node's kernel keeps where a symbolic link leads to, and may cut that to its size. In /proc and /sys links
- * have no true size, and change: so each target makes it another file. */
-static void look_at_link(int dir, const char *path, struct wire_file_entry *e)
-{
-	char to[PATH_MAX] = "";
-	ssize_t n = readlinkat(dir, path, to, sizeof(to) - 1);
-
-	e->size = n < 0 ? e->size : (uint64_t)n;
-	e->born_ns = files_hash(e->born_ns, to);
-}
-
 static int look(int dir, const char *path, int flags, struct wire_file_entry *ret)
 {
 	struct statx x;
@@ -56,8 +45,6 @@ static int look(int dir, const char *path, int flags, struct wire_file_entry *re
 	};
 	if (!(S_ISDIR(x.stx_mode) && x.stx_ino == TREE_ROOT) && serving_is_tree(ret->dev))
 		return -EACCES;
-	if (S_ISLNK(x.stx_mode))
-		look_at_link(dir, path, ret);
 	return 0;
 }
 
@@ -103,12 +90,60 @@ static uint8_t is_plain(int fd, const char *path)
 	return (path ? llistxattr(path, NULL, 0) : flistxattr(fd, NULL, 0)) == 0;
 }
 
+static bool is_root(const char *path)
+{
+	struct statx x, root;
+
+	return statx(AT_FDCWD, path, 0, STATX_INO | STATX_MNT_ID, &x) == 0 &&
+	       statx(AT_FDCWD, "/", 0, STATX_INO | STATX_MNT_ID, &root) == 0 && x.stx_mnt_id == root.stx_mnt_id &&
+	       x.stx_ino == root.stx_ino;
+}
+
+/* Copies the target of the link at path to ret, without each ".." that is taken in the root directory. */
+static void clamp(const char *path, const char *target, char *ret)
+{
+	char walked[2 * PATH_MAX + 1];
+	const char *slash = strrchr(path, '/');
+	size_t start = *target == '/' || !slash ? 0 : (size_t)(slash + 1 - path), at = start;
+
+	memcpy(walked, path, start);
+	walked[at] = '\0';
+	for (size_t name, n; *target; target += n) {
+		name = strcspn(target, "/");
+		n = name + strspn(target + name, "/");
+		if (name == 2 && !strncmp(target, "..", 2) && is_root(walked))
+			continue;
+		memcpy(walked + at, target, n);
+		at += n;
+		walked[at] = '\0';
+	}
+	(void)stpcpy(ret, at > start ? walked + start : ".");
+}
+
+/* The other node's kernel keeps the target of a symbolic link. In /proc and /sys targets change, so each one makes the
+ * link another file. */
+static void add_target(struct scratch *s, struct asked *q, const char *path)
+{
+	char *target = (char *)s->data, *clamped;
+	ssize_t n = readlink(path, target, PATH_MAX - 1);
+
+	if (n <= 0)
+		return;
+	target[n] = '\0';
+	clamped = target + n + 1;
+	clamp(path, target, clamped);
+	s->entries[0].born_ns = files_hash(files_hash(s->entries[0].born_ns, target), clamped);
+	q->a->data = (struct wire_bytes){s->data, (size_t)n + strlen(clamped) + 2};
+}
+
 int serving_add_entry(struct scratch *s, struct asked *q, const char *path)
 {
 	int r = q->f ? look(q->f->fd, "", AT_EMPTY_PATH, &s->entries[0]) : look(AT_FDCWD, path, 0, &s->entries[0]);
 
 	if (r < 0)
 		return r;
+	if (!q->f && S_ISLNK(s->entries[0].mode))
+		add_target(s, q, path);
 	s->entries[0].plain = is_plain(q->f ? q->f->fd : -1, q->f ? NULL : path);
 	q->a->entries = (struct wire_list){.items = s->entries, .count = 1};
 	return 0;
@@ -162,14 +197,6 @@ int serve_change(struct scratch *s, struct asked *q)
 			? -errno
 			: 0;
 	return r ? r : serving_add_entry(s, q, q->path);
-}
-
-int serve_text(struct scratch *s, struct asked *q)
-{
-	ssize_t n = readlink(q->path, (char *)s->data, PATH_MAX);
-
-	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
-	return n < 0 ? -errno : 0;
 }
 
 mode_t serving_take_umask(const struct asked *q)

@@ -69,6 +69,7 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 
 	*t = (struct tree){.loop = loop,
 			   .run = run,
+			   .dir = dir,
 			   .told = told_new(),
 			   .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .arg = t}};
 	if (!t->told)

@@ -22,11 +22,13 @@ struct tree_node {
 	char name[65];
 	fuse_ino_t link; /* its name in the root */
 	struct inode *top; /* NULL: this node itself */
+	struct inode *verbatim_top; /* FILES_VERBATIM */
 };
 
 struct tree {
 	struct loop *loop;
 	const char *run; /* of the daemon */
+	const char *dir; /* where the tree is mounted */
 	struct mount mount;
 	struct remotes remotes;
 	struct notices *notices;
@@ -55,7 +57,6 @@ struct file {
 	unsigned notices;
 	bool kept; /* the kernel may keep its content */
 	bool wanted; /* FILES_WANTED is yet to be answered */
-	bool tickets; /* FILES_TICKETS */
 	bool cached; /* the kernel keeps what it reads through this file, until it is told otherwise */
 	bool barred; /* FILES_BARRED */
 	bool syncs, is_short; /* a write is answered when it is done */

@@ -152,12 +152,24 @@ fd = os.open(sys.argv[1] + "/log", os.O_WRONLY | os.O_CREAT, 0o600)
 os.rename("log", "log.1")
 os.close(os.open("log", os.O_CREAT, 0o600))
 os.fchmod(fd, 0o644)' "$far" 2>&1; stat -c %a log log.1 | xargs)"
-is "a link of /proc that changes" "/usr /usr/share" "$(g godwit exec --node n2 sh -c 'for d in /usr /usr/share; do cd $d; godwit exec --node n1 readlink /run/mfs/n2/proc/$$/cwd; done' | xargs)"
+is "a link of /proc that changes" "/run/mfs/n2/usr /run/mfs/n2/usr/share" "$(g godwit exec --node n2 sh -c 'for d in /usr /usr/share; do cd $d; godwit exec --node n1 readlink /run/mfs/n2/proc/$$/cwd; done' | xargs)"
+
+echo "# links"
+for node in n1 n2; do on $node sh -c 'mkdir -m 777 /run/own && uname -n | tee /run/whose >/run/own/file'; done
+mkdir -m 777 links
+ups=$(printf '../%.0s' {1..20})
+ln -s /run/whose links/absolute && ln -s / links/root && ln -s "${ups}run/whose" links/climbs && ln -s "root/${ups}run/whose" links/detour
+ln -s /run/mfs/home/run/whose links/home && ln -s /run/mfs/n1/run/whose links/back && ln -s /dev/null links/null && ln -s /run/own links/own
+is "lead where they do on their node" "n2 n2 n2 n2 n1" "$(g sh -c 'cd "$1" && cat absolute climbs detour home back null' sh "$far/links" 2>&1 | xargs)"
+is "also for realpath" /run/mfs/.n2/run/whose "$(g realpath "$far/links/absolute")"
+is "their size is that of their target" "21 /run/mfs/n2/run/whose" "$(g find "$far/links/absolute" -printf '%s %l')"
+g rm -f "$far/links/own/file"
+is "rm through one removes that node's file" "file," "$(on n1 ls /run/own),$(on n2 ls /run/own)"
+g cp -a "$far/links/absolute" "$far/links/copy"
+is "a copy on the same node has the same target" /run/whose "$(readlink links/copy)"
+is "the verbatim view changes none" "$(readlink links/{absolute,climbs})" "$(g readlink "/run/mfs/..n2$PWD"/links/{absolute,climbs})"
 
 echo "# what does not work across nodes"
-for node in n1 n2; do on $node sh -c 'uname -n >/run/whose'; done
-ln -s /run/whose absolute
-is "an absolute link leads to a local file" n1 "$(g cat "$far/absolute")"
 says "a locked directory excludes local processes" 1 "" g flock "$far/mine" flock -n "$far/mine" true
 says "but not those of its node" 0 "" g flock "$far/mine" godwit exec --node n2 flock -n mine true
 says "a locked file does" 1 "" g flock "$far/new" godwit exec --node n2 flock -n new true
