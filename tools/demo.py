@@ -22,7 +22,7 @@ import time
 from collections.abc import Callable
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PROGRAMS = ('godwit', 'godwitd', 'godwit-keys', 'godwit-courier', 'godwit-launcher', 'godwit-shepherd', 'godwit-agent')
+PROGRAMS = ('godwit', 'godwitd', 'godwit-keys', 'godwit-courier', 'godwit-launcher', 'godwit-gate', 'godwit-shepherd', 'godwit-agent')
 NODES = 3
 STEP_SECONDS = 300  # deadline of a step
 LINE_SECONDS = 2    # between two lines of the view; while nothing can move, longer

@@ -1,20 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the kernel's settings allow of leases on files: fcntl(2). */
+/*
+ * Read leases on files, fcntl(2), that no other program can fail on.
+ *
+ * A plain lease refuses an open() for writing with O_NONBLOCK, and misses O_RDONLY | O_TRUNC. So each lease is first
+ * registered with godwit-gate (launch/gate.c), which makes those openers wait like any other writer.
+ * Promise: without a gate there is no lease. All functions are thread-safe. Must not: wait long for the gate.
+ */
 #ifndef GODWIT_BASE_LEASES_H
 #define GODWIT_BASE_LEASES_H
 
-#include <stdlib.h>
-#include "file.h"
+#include <stdint.h>
+#include "cleanup.h"
 
-#define LEASES_LEAST_SECONDS 20 /* a silent host must have stopped using a file before the kernel breaks its lease */
+#define GATE_SOCKET "gate.sock" /* in the run directory */
+#define LEASES_LEAST_SECONDS 20 /* a silent host must have stopped using a file before its lease is taken away */
 
-static inline bool leases_suffice(void)
-{
-	char on[32], seconds[32];
+enum gate_type : int32_t {
+	GATE_HOLD, /* The holder is about to take a lease on its descriptor `value`. */
+	GATE_HELD, /* The gate answers GATE_HOLD with 0 or -errno. */
+	GATE_WANTED, /* An opener waits for the lease on descriptor `value`. SIGIO follows. */
+	GATE_DROP, /* The lease on descriptor `value` has ended. */
+	GATE_FORKED, /* A child of the holder passes the other end of its own connection. */
+};
 
-	return file_read_small("/proc/sys/fs/leases-enable", on, sizeof(on)) > 0 && strtol(on, NULL, 10) >= 1 &&
-	       file_read_small("/proc/sys/fs/lease-break-time", seconds, sizeof(seconds)) > 0 &&
-	       strtol(seconds, NULL, 10) >= LEASES_LEAST_SECONDS;
-}
+struct gate_message {
+	enum gate_type type;
+	int32_t value;
+};
+
+bool leases_suffice(void); /* Do the kernel's settings allow leases that last long enough? */
+
+/* Connects this process to the gate, if there is one. Only root may. */
+void lease_gate_connect(const char *run_dir);
+/* Gives a forked child a connection of its own, without privilege. The parent keeps its leases. */
+void lease_gate_forked(void);
+
+/* Takes a read lease on fd. -EAGAIN: the file is open for writing. -ENOLCK: there is no gate, or the file is not on a
+ * local file system. Or another -errno. */
+int lease_take(int fd) _must_check_;
+/* Does a writer wait for the lease, or has it ended? SIGIO tells when to ask. */
+bool lease_is_broken(int fd);
+/* Ends the lease on fd, if it has one. The holder must call this before it closes fd. */
+void lease_drop(int fd);
+/* Drops a lease that this process has taken, and closes fd. One that was inherited stays with the parent. */
+void lease_close(int fd);
 
 #endif

@@ -52,6 +52,7 @@
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "base/leases.h"
 #include "base/log.h"
 #include "base/prompt.h"
 #include "base/zygote.h"
@@ -243,8 +244,9 @@ int main(int argc, char **argv)
 	}
 	prompt_keep_session();
 	prompt_raise(0, NULL);
-	/* helper.sock is root's and the daemon's: connect before the privilege goes. */
+	/* helper.sock and gate.sock are closed to users: connect before the privilege goes. */
 	shepherd_connect_helper(&s);
+	lease_gate_connect(s.run_dir);
 	exclusive_shm_look(&s);
 	exclusive_shm_watch(&s);
 	force_probe();

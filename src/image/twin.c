@@ -166,17 +166,22 @@ static int open_again(int fd)
 	return flags < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (flags & O_NOATIME));
 }
 
+/* The lease ends at once, as it would refuse writers that do not wait. Its signal is one that is ignored. */
+static bool has_no_writer(int fd)
+{
+	return fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) == 0 &&
+	       fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
 static int hash_settled(int file, const struct stat *st, uint8_t ret[static TWIN_DIGEST])
 {
 	_cleanup_close_ int fd = open_again(file);
 	int r;
 
-	/* Who wants to write it waits until we are done; the signal that tells of him is one that is ignored. */
-	if (fd < 0 || llabs(time(NULL) - st->st_ctim.tv_sec) < SETTLED_SECONDS || fcntl(fd, F_SETSIG, SIGURG) < 0 ||
-	    fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
+	if (fd < 0 || llabs(time(NULL) - st->st_ctim.tv_sec) < SETTLED_SECONDS || !has_no_writer(fd))
 		return -EAGAIN;
 	r = hash_file(fd, ret);
-	if (r == 0 && (fcntl(fd, F_GETLEASE) != F_RDLCK || !twin_unchanged(fd, st)))
+	if (r == 0 && (!has_no_writer(fd) || !twin_unchanged(fd, st)))
 		r = -EAGAIN;
 	return r;
 }

@@ -12,7 +12,9 @@
 #include <unistd.h>
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/leases.h"
 #include "base/log.h"
+#include "base/sock.h"
 #include "quotas.h"
 #include "shares.h"
 
@@ -120,6 +122,35 @@ void children_start_files(void *arg)
 		log_warn("%s", e.text);
 }
 
+/* The gate of an earlier launcher keeps the holders that it has. Without the socket, helpers take no leases. */
+static const char *remove_gate_socket(const struct launcher *l)
+{
+	static char path[sizeof(l->run) + sizeof(GATE_SOCKET)];
+
+	(void)snprintf(path, sizeof(path), "%s/" GATE_SOCKET, l->run);
+	(void)unlink(path);
+	return path;
+}
+
+/* We make the socket, so that it is there before the first shepherd. */
+void children_start_gate(void *arg)
+{
+	struct launcher *l = arg;
+	_cleanup_close_ int listener = -1;
+	char path[320], *argv[] = {path, nullptr};
+	struct err e = {};
+
+	if (geteuid() != 0)
+		return;
+	if (spawn_find("godwit-gate", path, sizeof(path), &e) == 0)
+		listener = sock_listen_unix(remove_gate_socket(l), SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, &e);
+	l->gate = listener < 0 ? listener : spawn_connected(argv, listener, &e);
+	if (l->gate > 0)
+		return;
+	(void)remove_gate_socket(l);
+	log_warn("this node takes no leases: %s", e.text);
+}
+
 void children_reap(struct launcher *l)
 {
 	struct child **p, *c;
@@ -129,6 +160,10 @@ void children_reap(struct launcher *l)
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		if (pid == l->files)
 			(void)!loop_add_timer(l->loop, clock_mono_ns() + FILES_AGAIN_NS, children_start_files, l);
+		if (pid == l->gate)
+			(void)remove_gate_socket(l);
+		if (pid == l->gate && (WIFSIGNALED(status) || WEXITSTATUS(status) == 0))
+			(void)!loop_add_timer(l->loop, clock_mono_ns() + FILES_AGAIN_NS, children_start_gate, l);
 		for (p = &l->children; *p && (*p)->pid != pid; p = &(*p)->next)
 			;
 		c = *p;

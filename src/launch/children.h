@@ -15,6 +15,8 @@ pid_t children_start(struct launcher *l, char *const argv[], struct zygote *z, c
 		     struct err *e);
 /* Starts godwit-files, if there is to be a tree; arg: the launcher. */
 void children_start_files(void *arg);
+/* Starts godwit-gate; arg: the launcher. */
+void children_start_gate(void *arg);
 bool children_has(struct launcher *l, int64_t pid);
 /* Of one that children_has(). */
 void children_end(struct launcher *l, pid_t pid);

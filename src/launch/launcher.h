@@ -34,6 +34,7 @@ struct launcher {
 	struct loop_watch *sweep; /* timer: groups are to be removed */
 	const char *tree; /* where the files of all nodes are to be; NULL: nowhere, and no godwit-files */
 	pid_t files; /* godwit-files, which is started again when it has ended */
+	pid_t gate; /* godwit-gate, which is started again when it has been killed */
 	unsigned sweeps; /* how often that is tried yet */
 	uid_t user; /* the daemon's */
 	enum exec_users who; /* may have executors */

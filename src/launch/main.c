@@ -194,6 +194,7 @@ static int run_launcher(struct launcher *l, struct err *e)
 	r = spawn_protect();
 	if (r < 0 && geteuid() == 0)
 		log_info("the launcher and shepherds have no protection from the OOM killer: %s", strerror(-r));
+	children_start_gate(l);
 	children_start_files(l);
 	log_info("ready in %s for user id %u", l->run, l->user);
 	return loop_run(l->loop);

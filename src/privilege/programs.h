@@ -13,6 +13,7 @@ enum own_program {
 	OWN_AGENT,
 	OWN_INIT,
 	OWN_OPENER,
+	OWN_GATE,
 	OWN__MAX
 };
 

@@ -19,6 +19,8 @@ static const uint64_t needed[OWN__MAX] = {
     /* Without the last two, fewer files are known not to be written. */
     [OWN_SHEPHERD] = TRACER | RIGHT(CAP_LEASE) | RIGHT(CAP_CHECKPOINT_RESTORE),
     [OWN_AGENT] = TRACER,
+    /* To see an opener's flags, to mark any file, to signal a holder, and to end its lease. */
+    [OWN_GATE] = RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_DAC_OVERRIDE) | RIGHT(CAP_KILL) | RIGHT(CAP_LEASE),
     [OWN_INIT] = RIGHT(CAP_CHECKPOINT_RESTORE),
 };
 

@@ -172,6 +172,13 @@ def in_place(name, text):
         f.write(text)
 
 
+def is_leased(name):
+    """Found out without breaking the lease."""
+    st = os.stat(name)
+    with open('/proc/locks') as f:
+        return any('LEASE' in line and f' {os.major(st.st_dev):02x}:{os.minor(st.st_dev):02x}:{st.st_ino} ' in line for line in f)
+
+
 def anew(name, text):
     with open(name, 'w') as f:
         f.write(text)

@@ -45,6 +45,7 @@
 
 #include "../../src/base/clock.h"
 #include "../../src/base/file.h"
+#include "../../src/base/leases.h"
 #include "../../src/base/loop.h"
 #include "../../src/base/sock.h"
 #include "../../src/launch/spawn.h"
@@ -885,13 +886,24 @@ static void on_signal(void *arg, int signo)
 	}
 }
 
+static void start_gate(const char *socket)
+{
+	char path[300], *argv[] = {path, NULL};
+	struct err e = {0};
+	_cleanup_close_ int listener = sock_listen_unix(socket, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, &e);
+
+	(void)snprintf(path, sizeof(path), "%s/godwit-gate", y.bin);
+	if (listener < 0 || spawn_connected(argv, listener, &e) < 0)
+		(void)fprintf(stderr, "yard: %s\n", e.text);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"bin", required_argument, NULL, 'b'}, {"dir", required_argument, NULL, 'd'}, {0}};
 	struct sockaddr_in sa;
 	socklen_t len = sizeof(sa);
-	char path[300];
+	char path[300], gate[300];
 	struct err e;
 	sigset_t set;
 	int opt, helper;
@@ -927,7 +939,10 @@ int main(int argc, char **argv)
 	    !loop_add_fd(y.loop, y.listen_tcp, EPOLLIN, on_tcp, NULL) ||
 	    !loop_add_fd(y.loop, STDIN_FILENO, EPOLLIN, on_input, NULL))
 		return 1;
+	(void)snprintf(gate, sizeof(gate), "%s/" GATE_SOCKET, y.dir);
+	start_gate(gate);
 	(void)loop_run(y.loop);
+	(void)unlink(gate);
 	(void)unlink(path);
 	(void)snprintf(path, sizeof(path), "%s/digests", y.dir); /* src/image/twin.c */
 	(void)unlink(path);

@@ -7,8 +7,8 @@
  *
  * Home keeps others from writing a file that is read (a lease, src/home/loan/read.c). It lends one at its open(), or at
  * the third read in a row. From then on the descriptor's position is ours, and the content comes ahead of the guest.
- * Besides at the events of wire/loans.def, the file goes back when the guest has not read it for a second. read.c,
- * readahead.c, write.c, position.c, device.c and flags.c answer the calls.
+ * The file goes back at the events of wire/loans.def. read.c, readahead.c, write.c, position.c, device.c and flags.c
+ * answer the calls.
  *
  * The content may also come from a cache (revalidate.c), or from an equal system file of this node (memory/dedup.c).
  * A file of /mfs may lie on this node. We read that by the executor's own open file, whose lease says for how long.
@@ -116,6 +116,8 @@ static void on_look(void *arg)
 	if (a->loans->cache)
 		blocks_rest(a->loans->cache);
 	a->loans->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
+	if (a->state == AGENT_RUNNING)
+		(void)agent_send(a);
 }
 
 bool lent_look_soon(struct agent *a)
@@ -168,14 +170,14 @@ bool lent_reads_on(struct guest_file *f, uint64_t at, uint64_t bytes)
 	return f->row == ROW;
 }
 
-/* The answer needs nobody, and the news travels with what is sent next. */
+/* The answer needs nobody, and the news travels with what is sent next, by on_look() at the latest. */
 static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
 {
 	struct agent *a = g->a;
 	uint32_t id = f->loan.id;
 	int r;
 
-	if (f->touched || a->loans->locks)
+	if (f->touched || a->loans->locks || !lent_look_soon(a))
 		return CALL_PASSES;
 	forget_file(a, f);
 	r = writes_flush(a);
@@ -358,7 +360,7 @@ int file_take(struct agent *a, const struct loan_grant *m)
 	if (m->loan.fds_n != 1 || !m->loan.id != (kind == LOAN_DEVICE) ||
 	    t->value[LOAN_TAG_GIVES] > DEVICE_GIVES_RANDOM)
 		return -EPROTO;
-	if (is_contested(a, m) || (kind == LOAN_READ && !reads_watch_idle(a)))
+	if (is_contested(a, m))
 		return LOAN_NOT_NOW;
 	if (kind == LOAN_READ && loan_has(t, LOAN_TAG_TICKET) &&
 	    (direct = redeem_ticket(a, t->data[LOAN_TAG_TICKET], &size)) < 0)

@@ -39,7 +39,7 @@ struct guest_file {
 	int flags; /* as F_GETFL gives them after the open(); 0: not known */
 	bool cloexec; /* of the descriptor; known like those flags */
 	unsigned trial; /* writes that are to follow at once, or it goes back: flags.c */
-	uint64_t used_ns; /* when it was lent; of one that is read, also when we last saw a read or a seek */
+	uint64_t used_ns; /* when it was lent */
 	uint64_t read_to; /* where the last pread() ended */
 	int row; /* preads in a row, each near the one before; negative: so many do not count */
 	unsigned jumps; /* to content that was not here */
@@ -103,7 +103,6 @@ struct loans {
 	struct long_call *long_call; /* that is under way; NULL: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */
-	struct loop_watch *idle; /* gives back those that are not read any more */
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since loans_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
@@ -165,7 +164,6 @@ void reads_note_reply(struct agent *a); /* a trip has ended */
 int reads_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
 int reads_same(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SAME */
 void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
-bool reads_watch_idle(struct agent *a); /* a file is about to be lent for reading. False: out of memory */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);

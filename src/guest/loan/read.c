@@ -27,8 +27,6 @@
 #define JUMP_BYTES (32U << 10) /* at 2 Gb/s, they cost as much as a trip */
 #define STRIDE (RING_BYTES / 4) /* so far a window is moved at a time */
 #define STRIDE_NS (100 * NSEC_PER_MSEC) /* the window of a guest that takes longer for that is not moved */
-#define IDLE_NS (750 * NSEC_PER_MSEC)
-#define IDLE_LOOK_NS (150 * NSEC_PER_MSEC) /* with IDLE_NS and a trip, less than a second */
 #define VIEW_BYTES \
 	(RING_BYTES / 2) /* of a new one: at its end the agent hears from the guest, in time to ask for more */
 
@@ -214,43 +212,14 @@ static int copy_content(struct agent *a, const struct content *c, const struct p
 	return 0;
 }
 
-static bool any_reads(const struct agent *a, const struct guest_file *f, enum call_phase phase)
+static bool any_reads(const struct agent *a, const struct guest_file *f)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == phase && (int)a->threads[i]->held.data.args[0] == f->loan.fd)
+		if (a->threads[i]->call.phase == CALL_NEEDS_CONTENT &&
+		    (int)a->threads[i]->held.data.args[0] == f->loan.fd)
 			return true;
 	}
 	return false;
-}
-
-/* We do not see reads by a window. So each look closes it, and a guest that reads on has to call us. */
-static void on_idle_look(void *arg)
-{
-	struct agent *a = arg;
-	uint64_t now = clock_mono_ns();
-	struct guest_file *f;
-	bool kept = false;
-	int r = 0;
-
-	a->loans->idle = NULL;
-	for (size_t i = 0; r == 0 && (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
-		reads_end(a, f);
-		if (now < f->used_ns + IDLE_NS || any_reads(a, f, CALL_NEEDS_CONTENT))
-			kept = true;
-		else
-			r = file_give_back(a, &f->loan);
-	}
-	if (r < 0 || (kept && !reads_watch_idle(a)))
-		agent_end(a, 1, "out of memory");
-	if (a->state == AGENT_RUNNING)
-		(void)agent_send(a); /* also that a file was closed */
-}
-
-bool reads_watch_idle(struct agent *a)
-{
-	if (!a->loans->idle)
-		a->loans->idle = loop_add_timer(a->loop, clock_mono_ns() + IDLE_LOOK_NS, on_idle_look, a);
-	return a->loans->idle;
 }
 
 /* The rest of such a read comes from the same position. */
@@ -285,7 +254,6 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 /* For a call that a window could have answered, too. */
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret)
 {
-	f->used_ns = clock_mono_ns();
 	begin_reading(a, req, f, at);
 	return answer_value(a, req->id, ret);
 }
@@ -354,13 +322,12 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 
 	if ((int64_t)from < 0 || !iovecs_of(a, req->data.args, t->vector, &p) || p.bytes > INT64_MAX - from)
 		return 0;
-	f->used_ns = clock_mono_ns();
 	r = p.bytes && !f->begun ? note_begun(a, f) : 0;
 	if (r < 0)
 		return r;
 	left = f->size > from ? f->size - from : 0;
 	want = p.bytes < left ? p.bytes : left;
-	if (want && g->held.id != req->id && !any_reads(a, f, CALL_NEEDS_CONTENT))
+	if (want && g->held.id != req->id && !any_reads(a, f))
 		note_jump(a, f, from, t->at);
 	if (t->at && g->held.id != req->id && looks_ahead(f, from, want))
 		return serve_look_ahead(a, req, f, &p, from, want);
@@ -368,9 +335,9 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 	if (!t->at)
 		f->row = 0;
 	else if (!lies_here(f) && p.bytes <= TRIP_MOST &&
-		 (any_reads(a, f, CALL_NEEDS_CONTENT) || !is_near(f, from, want, g->held.id == req->id)))
+		 (any_reads(a, f) || !is_near(f, from, want, g->held.id == req->id)))
 		return 0;
-	if (any_reads(a, f, CALL_NEEDS_CONTENT))
+	if (any_reads(a, f))
 		return answer_later(g, CALL_NEEDS_TURN, req, 0);
 	do {
 		if (copy_content(a, c, &p, from, want, &done) < 0)

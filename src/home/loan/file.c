@@ -45,12 +45,7 @@ bool loans_are_allowed(struct shepherd *s)
 
 void lent_give_up(struct shepherd_file *f)
 {
-	if (f->own < 0)
-		return;
-	if (f->loan.kind == LOAN_READ)
-		(void)fcntl(f->own, F_SETLEASE, F_UNLCK);
-	(void)close(f->own);
-	f->own = -1;
+	lease_close(take_fd(&f->own));
 }
 
 void lent_remove(struct shepherd *s, struct shepherd_file *f)
@@ -284,10 +279,8 @@ void files_forget(struct shepherd *s)
 {
 	struct shepherd_file *f;
 
-	for (size_t i = 0; (f = lent_next(s, LOANS_FILES, &i));) {
-		(void)close(take_fd(&f->own)); /* a maker's shepherd keeps its lease */
+	for (size_t i = 0; (f = lent_next(s, LOANS_FILES, &i));)
 		lent_remove(s, f);
-	}
 	long_call_forget(s);
 	free(s->loans->owed);
 	free(s->loans->uses);

@@ -8,11 +8,7 @@
  * Processes that only wait for the guest may have the descriptor (idle_ancestors.c). They go on when it is killed, and
  * then the host can tell nothing any more. So it keeps telling the position of such a file (LOAN_TAG_SHARED).
  *
- * The kernel keeps writers waiting (a read lease, fcntl(2)) and tells us by SIGIO. It would let them go on by itself
- * after /proc/sys/fs/lease-break-time.
- *
- * A fanotify mark cannot replace the lease: it misses truncate(2), holds up readers too, has no time limit, and needs
- * CAP_SYS_ADMIN outside any user namespace.
+ * A lease keeps writers waiting, and SIGIO tells us of them (base/leases.h).
  *
  * The process itself may have one copy of the descriptor. The host returns the file before a call by that copy.
  */
@@ -39,6 +35,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/leases.h"
 #include "base/log.h"
 #include "image/twin.h"
 #include "link/checksum.h"
@@ -61,7 +58,7 @@ static void note_wanted(struct loans *all, int own)
 		*w = (struct shepherd_wanted){st.st_dev, st.st_ino, st.st_ctim, clock_mono_ns() + WANTED_NS};
 }
 
-/* A writer that does not wait, as a file server does not, tries again later. It would meet a new lease each time. */
+/* The kernel's file server does not wait for a lease, but tries again later. It would meet a new lease each time. */
 static bool is_wanted(const struct loans *all, const struct stat *st)
 {
 	for (const struct shepherd_wanted *w = all->wanted; w < all->wanted + ARRAY_SIZE(all->wanted); w++) {
@@ -84,9 +81,12 @@ static int take_lease(const struct shepherd *s, const char *path, struct stat *s
 	*quiet = fd >= 0;
 	if (fd < 0)
 		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	if (fd < 0 || !file_leases_tell_all(fd) || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 || fstat(fd, st) < 0)
+	if (fd < 0 || !file_leases_tell_all(fd) || lease_take(fd) < 0)
 		return -EBUSY;
-	return take_fd(&fd);
+	if (fstat(fd, st) == 0)
+		return take_fd(&fd);
+	lease_drop(fd);
+	return -EBUSY;
 }
 
 /* Our open() would break a lease that was taken by the guest's open file.
@@ -113,6 +113,8 @@ bool reads_could_lease(const struct shepherd *s, int fd)
 		return false;
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	own = take_lease(s, link, &st, &quiet);
+	if (own >= 0)
+		lease_drop(own);
 	return own >= 0;
 }
 
@@ -207,7 +209,7 @@ static int lend_leased(struct deputy *d, struct shepherd_file like, const char *
 						  file_access_is_due(st.st_atim, st.st_mtim, st.st_ctim));
 	f = lent_add(s, like);
 	if (!f) {
-		(void)close(like.own);
+		lent_give_up(&like);
 		return 0;
 	}
 	s->loans->described = (struct described){f->loan.fd, f->own, st};
@@ -464,7 +466,7 @@ void reads_broken(struct shepherd *s)
 	bool any = false;
 
 	for (size_t i = 0; s->link && (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
-		if (f->own < 0 || f->recalled_ns || fcntl(f->own, F_GETLEASE) == F_RDLCK)
+		if (f->own < 0 || f->recalled_ns || !lease_is_broken(f->own))
 			continue;
 		note_wanted(s->loans, f->own);
 		any |= loan_recall(s, &f->loan) == 0;

@@ -18,15 +18,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/leases.h"
 #include "base/log.h"
 #include "image/at_home.h"
 #include "image/twin.h"
@@ -54,12 +53,14 @@ struct leases *leases_new(void)
 	return calloc(1, sizeof(struct leases));
 }
 
-/* Files that are always written, and whose readers expect them to be old. Nearly every program has one of them where
- * they are in use. */
+/* Parts of the names of files that need no lease. Nearly every program has one of them. */
 static const char *const may_be_old[] = {
-    /* SSSD's cache of users and groups: each entry says until when it holds, and whether the file has been replaced its
-     * readers ask fstat(2). What does not look right they ask the daemon. */
+    /* SSSD always writes its cache of users and groups, and its readers expect that to be old. Each entry says until
+     * when it holds, and what does not look right they ask the daemon. */
     "/var/lib/sss/mc/",
+    /* The C library's tools replace these. With a lease, each program that starts would have to pass the gate. */
+    "/gconv/gconv-modules.cache",
+    "/etc/ld.so.cache",
 };
 
 /* A memfd, or memory without a file: its writers do not count as such. */
@@ -78,22 +79,11 @@ static bool is_packaged(const struct stat *st, const char *name)
 	return st->st_uid == 0 && !(st->st_mode & (S_IWGRP | S_IWOTH)) && twin_name(name);
 }
 
-/* No lease is given, whether somebody writes the file or not: the file system has none, or we lack CAP_LEASE, which the
- * launcher's unit of version 0.1.0 does not leave us. NFS has one only while its server lends the file. */
-static bool gives_none(int fd, int error)
+/* No lease is given, whether somebody writes the file or not. Overlayfs would give one although the file is mapped for
+ * writing, once the writer has closed its descriptor; so it is among those that lease_take() refuses. */
+static bool gives_none(int error)
 {
-	struct statfs fs;
-
-	return error == -EACCES || error == -EINVAL ||
-	       (error == -EAGAIN && fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC);
-}
-
-/* It gives a lease although the file is mapped for writing, once the writer has closed its descriptor. */
-static bool is_on_overlay(int fd)
-{
-	struct statfs fs;
-
-	return fstatfs(fd, &fs) == 0 && fs.f_type == OVERLAYFS_SUPER_MAGIC;
+	return error == -ENOLCK || error == -EACCES || error == -EINVAL;
 }
 
 static size_t find_lease(const struct shepherd *s, const struct stat *st)
@@ -176,7 +166,7 @@ static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
 
 	*ret = LEASE_NONE;
 	for (size_t i = 0; i < ARRAY_SIZE(may_be_old); i++) {
-		if (strncmp(name, may_be_old[i], strlen(may_be_old[i])) == 0)
+		if (strstr(name, may_be_old[i]))
 			return 0;
 	}
 	if (stat(path, &st) == 0 && exclusive_shm_has_file(s, &st)) /* to open it we would wait for ourselves */
@@ -189,16 +179,13 @@ static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
 		return 0;
 	if (is_memory(&st))
 		return -EBUSY;
-	if (!is_packaged(&st, name) && is_on_overlay(fd))
-		return -EOPNOTSUPP;
-	if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0) {
-		r = -errno;
-		return is_packaged(&st, name) && gives_none(fd, r) ? 0 : r;
-	}
 	v = reallocarray(s->leases->v, s->leases->n + 1, sizeof(*v));
 	if (!v)
 		return -ENOMEM;
 	s->leases->v = v;
+	r = lease_take(fd);
+	if (r < 0)
+		return is_packaged(&st, name) && gives_none(r) ? 0 : r;
 	*ret = s->leases->n;
 	v[s->leases->n++] = (struct shepherd_lease){.fd = take_fd(&fd), .dev = st.st_dev, .ino = st.st_ino};
 	return 0;
@@ -279,7 +266,7 @@ int leases_take_all(struct shepherd *s, struct err *e)
 void leases_drop(struct shepherd *s)
 {
 	while (s->leases->n)
-		(void)close(s->leases->v[--s->leases->n].fd);
+		lease_close(s->leases->v[--s->leases->n].fd);
 }
 
 void leases_drop_unmapped(struct shepherd *s)
@@ -297,7 +284,7 @@ void leases_drop_unmapped(struct shepherd *s)
 		if (l->file > s->maps.files_n || mapped[l->file])
 			s->leases->v[n++] = *l;
 		else
-			(void)close(l->fd);
+			lease_close(l->fd);
 	}
 	s->leases->n = n;
 }
@@ -313,8 +300,7 @@ int leases_inherit(struct shepherd *s)
 
 		(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", s->leases->v[i].fd);
 		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-		if (fd < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
-			r = -errno;
+		r = fd < 0 ? -errno : lease_take(fd);
 		(void)close(s->leases->v[i].fd);
 		s->leases->v[i].fd = fd;
 	}
@@ -324,7 +310,7 @@ int leases_inherit(struct shepherd *s)
 bool leases_any_broken(const struct shepherd *s)
 {
 	for (size_t i = 0; i < s->leases->n; i++) {
-		if (fcntl(s->leases->v[i].fd, F_GETLEASE) != F_RDLCK)
+		if (lease_is_broken(s->leases->v[i].fd))
 			return true;
 	}
 	return false;

@@ -53,6 +53,7 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/file.h"
+#include "base/leases.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "image/handover.h"
@@ -175,6 +176,7 @@ static void on_word(void *arg, int fd, uint32_t events)
 /* What was our maker's only, and must not be used: nor may its link be told goodbye. */
 static void forget_maker(struct shepherd *s, bool stale)
 {
+	lease_gate_forked();
 	while (s->children)
 		fork_forget(s, &s->children);
 	link_forget(take_ptr(s->link));

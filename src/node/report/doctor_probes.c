@@ -475,11 +475,17 @@ static void probe_paging(struct node *n, struct finding *f)
 
 static void probe_leases(struct node *n, struct finding *f)
 {
-	if (leases_suffice())
-		set_finding(f, OK, "", "hosts can read and write this node's files without a trip for each call");
-	else
+	char gate[PATH_MAX];
+
+	(void)snprintf(gate, sizeof(gate), "%s/" GATE_SOCKET, n->cfg.run_dir);
+	if (!leases_suffice())
 		set_finding(f, WARN, "sysctl fs.leases-enable=1 fs.lease-break-time=45",
 			    "leases are off or too short: each read and write of a process that is away is a trip");
+	else if (access(gate, F_OK) < 0)
+		set_finding(f, OK, "",
+			    "no leases without godwit-gate (see the launcher's log): reading takes more trips");
+	else
+		set_finding(f, OK, "", "hosts can read and write this node's files without a trip for each call");
 }
 
 /* Opening the device loads the module, unless that is forbidden. godwit-files has tried it, and we may not be allowed.

@@ -28,10 +28,6 @@ SYS_SPLICE, SYS_PIDFD_GETFD, AT_FDCWD, AT_SYMLINK_FOLLOW = 275, 438, -100, 0x400
 GUEST = '''
 import ctypes, socket
 step = ctypes.c_char(b"0")
-def open_and_read(name):
-    fd = os.open(name, os.O_RDONLY)
-    for _ in range(100): os.pread(fd, 3, 0)
-    return fd
 def write_at_once(name, size):
     with open(name, 'r+b', buffering=0) as f: return f.write(b'x' * size)
 def temporary(size):
@@ -61,20 +57,6 @@ def drain(fd, n):
 
 def guest(y: Yard, place: str = 'h1', lend: bool = True) -> asked.Asked:
     return known_cases.guest(y, GUEST, place, lend)
-
-
-def read_after_truncation(y: Yard, lend: bool) -> bytes:
-    with guest(y, lend=lend) as g:
-        pathlib.Path(g.dir, 'f').write_bytes(b'old')
-        fd = g('open_and_read("f")')
-        os.close(os.open(f'{g.dir}/f', os.O_RDONLY | os.O_TRUNC))
-        return g(f'os.pread({fd}, 3, 0)')
-
-
-def emptied_by_reader(y: Yard) -> None:
-    """Linux breaks no lease for O_RDONLY | O_TRUNC, so the guest reads on in its copy."""
-    occurs(lambda: read_after_truncation(y, lend=True), b'old')
-    as_at_home(read_after_truncation(y, lend=False), b'')
 
 
 def appended_meanwhile(y: Yard, lend: bool) -> bytes:
@@ -230,4 +212,4 @@ def splicing_reader(y: Yard) -> None:
     as_at_home(beside_splicing_reader(y, lend=False), 'answered')
 
 
-known_cases.main(emptied_by_reader, append_in_long_write, temporary_taken, splicing_writer, splicing_reader)
+known_cases.main(append_in_long_write, temporary_taken, splicing_writer, splicing_reader)

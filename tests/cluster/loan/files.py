@@ -12,6 +12,7 @@ import errno
 import fcntl
 import mmap
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -23,7 +24,7 @@ import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
 import promises
-from file_guest import FULL, anew, guest, in_place
+from file_guest import FULL, anew, guest, in_place, is_leased
 from yard import Yard
 
 
@@ -476,7 +477,7 @@ def in_vain(y):
 
 
 def stopped_shepherd(y):
-    """The kernel lets a writer pass a lease whose holder does not answer. By then the guest has given the file back."""
+    """A reader passes a lease whose holder does not answer, and a writer does in the end. By then the guest has given the file back."""
     with guest(y) as g:
         anew(f'{g.dir}/f', 'old')
         g('globals().update(fd=os.open("f", os.O_RDONLY))')
@@ -487,7 +488,10 @@ def stopped_shepherd(y):
         shepherd = y.helpers(g.p.pid)[0]
         os.kill(shepherd, signal.SIGSTOP)
         try:
-            in_place(f'{g.dir}/f', 'new')
+            began = time.monotonic()
+            assert pathlib.Path(g.dir, 'f').read_text() == 'old' and time.monotonic() < began + 10
+            with open(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK), 'wb') as f:
+                f.write(b'new')
             written_at = time.monotonic()
             y.pump(1)
         finally:
@@ -523,38 +527,31 @@ def two_hosts(y):
 
 
 def impatient_writer(y):
-    """Another's open() with O_NONBLOCK fails for a file that is lent, and not where the configuration lends none."""
-    def opens():
-        with contextlib.suppress(BlockingIOError):
-            return os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK)) is None
-    with guest(y) as g:
-        anew(f'{g.dir}/f', 'text')
-        g('os.open("f", os.O_RDONLY)')
-        assert not opens(), 'the file is not lent'
-        promises.wait_until('a later try succeeds', opens, 30, y.pump)
-        g.lend(False)
-        os.unlink(f'{g.dir}/f')  # one that a writer has asked for is not lent for a while anyway
-        anew(f'{g.dir}/f', 'text')
-        g('os.open("f", os.O_RDONLY)')
-        assert opens(), 'the file is lent'
+    """Another's open() with O_NONBLOCK waits for a file that is lent or mapped, and so does one for reading that empties it."""
+    uses = {'os.open("f", os.O_RDONLY)': 'os.pread(it, 9, 0)', 'mmap.mmap(os.open("f", os.O_RDONLY), 4, prot=mmap.PROT_READ)': 'it[:it.size()]'}
+    for use, look in uses.items():
+        for flags, left in (os.O_WRONLY | os.O_NONBLOCK, b'next'), (os.O_RDWR | os.O_NONBLOCK, b'next'), (os.O_RDONLY | os.O_TRUNC, b''):
+            with guest(y) as g:
+                anew(f'{g.dir}/f', 'text')
+                assert g(f'globals().update(it={use}) or {look}') == b'text'
+                assert pathlib.Path(g.dir, 'f').read_text() == 'text' and is_leased(f'{g.dir}/f'), 'a reader has ended the lease'
+                with open(os.open(f'{g.dir}/f', flags), 'wb', buffering=0) as f:
+                    if left:
+                        f.write(b'n')
+                assert g(look) == left, (use, flags)
 
 
-def writer_tries_again(y: Yard) -> None:
-    """A file server opens with O_NONBLOCK, and its client comes back seconds later. The file is lent again only once it is written."""
+def busy_impatient_writer(y: Yard) -> None:
+    """No such open() fails while the guest has the file lent again and again."""
     with guest(y) as g:
-        anew(f'{g.dir}/f', 'old')
-        g('globals().update(fd=os.open("f", os.O_RDONLY))')
-        try:
-            os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK))
-            raise AssertionError('the file is not lent')
-        except BlockingIOError:
-            os.close(os.open(f'{g.dir}/f', os.O_WRONLY))  # waits until it is back
-        assert g('{os.pread(fd, 3, 0) for _ in range(100)}, os.read(os.open("f", os.O_RDONLY), 3)') == ({b'old'}, b'old')
-        os.close(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK))
-        in_place(f'{g.dir}/f', 'new')
-        before = g.made_at_home()
-        assert g('{os.pread(fd, 3, 0) for _ in range(1000)}') == {b'new'}
-        assert (g.made_at_home() - before)['pread64'] < 500, 'it is not lent again'
+        anew(f'{g.dir}/f', 'text')
+        g.begin('any(os.close(os.open("f", os.O_RDONLY)) or os.path.exists("over") for _ in iter(int, 1))')
+        for _ in range(100):
+            promises.wait_until('it is lent', lambda: is_leased(f'{g.dir}/f'), 60, lambda _: y.pump(0))
+            with open(os.open(f'{g.dir}/f', os.O_WRONLY | os.O_NONBLOCK), 'wb') as f:
+                f.write(b'next')
+        anew(f'{g.dir}/over', '')
+        assert g.end()
 
 
 def own_impatient_open(y):
@@ -687,7 +684,7 @@ def torn_reads(y):
 CASES = {c.__name__.replace('_', '-'): c for c in (
     changes, two_flags, two_hosts, own_writes, positions, beside_child, last_offset, by_a_copy, trips, between_children, large_preads, first_bytes,
     torn_reads, windows, footprint, lines, ring, window_faults,
-    not_lent, closed, impatient_writer, writer_tries_again, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
+    not_lent, closed, impatient_writer, busy_impatient_writer, own_impatient_open, own_interrupted_open, long_read, over_its_vector, memfd,
     own_open_of_mapped, own_truncation, in_a_message, locked, own_lease, overlay, behind_fuse, fixed, unread, accessed, closed_first, closed_before_more, in_vain, stopped_shepherd)}
 LONG = 'stopped-shepherd',
 

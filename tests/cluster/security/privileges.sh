@@ -43,6 +43,7 @@ is "the metrics name nobody" "True" "$(on n1 "$python" -ISc 'import re, urllib.r
 text = urllib.request.urlopen("http://127.0.0.1:9117/metrics").read().decode()
 print("godwit_nodes" in text and not re.search(r"games|python|\bn[12]\b", text))')"
 runs n1 godwit-shepherd games 1 $KILL $PTRACE $NICE $LEASE $RESTORE
+runs n1 godwit-gate root 1 $DAC_OVERRIDE $KILL $PTRACE $LEASE
 runs n2 godwit-agent root 1 $KILL $PTRACE $NICE
 runs n2 godwit-init root 1 $RESTORE
 if on n1 pgrep -x godwit-files >/dev/null; then
