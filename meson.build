@@ -1,5 +1,5 @@
 project('godwit', 'c',
-  version : '0.1.1',
+  version : '0.2.0',
   license : 'GPL-2.0-or-later',
   meson_version : '>=1.0',
   default_options : ['c_std=gnu2x', 'warning_level=2', 'buildtype=debugoptimized', 'b_pie=true'])

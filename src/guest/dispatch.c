@@ -197,7 +197,7 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 /* Where the call is made. If that is at home, a->segments has its buffers. */
 static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t args[6], const struct sysc_memory *mem)
 {
-	if (touches_kept(a, nr, args) || abilities_lack(nr) || (a->version < LINK_LOANS && sysc_is_newer(nr, args)))
+	if (touches_kept(a, nr, args) || abilities_lack(nr))
 		return SYSC_HOME;
 	if (sysc_is(nr, args) == SYSC_IS_FUTEX && shared_objects_have(a, args[0]))
 		return sysc_request_object(nr, args, mem, &a->segments);
@@ -242,9 +242,6 @@ static int serve_native(struct guest_thread *g, const struct seccomp_notif *req)
 	unsigned nr = (unsigned)req->data.nr;
 	struct agent *a = g->a;
 
-	/* A home of version 0.1.0 could never remove the guard. So answers a kernel that has none. */
-	if (call_is(req) == SYSC_IS_MADVISE && guards_are_made_by(args[2]) && a->version < LINK_LASTING)
-		return answer_value(a, req->id, -EINVAL);
 	/* All of it would have to come first. The C library then copies. */
 	if (call_is(req) == SYSC_IS_REMAP && a->threads_n > 1 && !spill_has_room_for(a, args[0], args[1]))
 		return answer_value(a, req->id, -ENOMEM);

@@ -26,7 +26,6 @@
 #include "guest/signal/actions.h"
 #include "guest/signal/jobctl.h"
 #include "guest/signal/signals.h"
-#include "guest/task/barriers.h"
 #include "guest/task/nice.h"
 #include "guest/task/preexec.h"
 #include "guest/task/procfs.h"
@@ -35,43 +34,9 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "base/fault.h"
 #include "base/prompt.h"
-#include "wire/loan_messages.h"
-
-static int note_lasts(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_link_lasts m;
-
-	a->version = MAX(a->version, LINK_LASTING);
-	return wire_link_lasts_decode(&m, body, n);
-}
-
-static int note_version(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_link_version m;
-
-	if (wire_link_version_decode(&m, body, n) < 0 || m.version < LINK_LOANS || m.version > LINK_NEWEST)
-		return -EPROTO;
-	a->version = m.version;
-	barriers_begin();
-	unmapped_begin();
-	return 0;
-}
-
-/* A home of version 0.1.1 offers direct files whatever the version of the link is, until it hears this. */
-static int decline_offer(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct wire_direct_offer m;
-	int r = wire_direct_offer_decode(&m, body, n);
-
-	if (r == 0)
-		r = wire_direct_back_encode(&(struct wire_direct_back){.file = m.file, .how = LOAN_NEVER},
-					    link_out(a->link));
-	return r < 0 ? r : agent_send(a);
-}
 
 static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
 {
@@ -79,10 +44,16 @@ static int send_precopy(struct agent *a, const uint8_t *body, size_t n)
 	return precopy_next(a);
 }
 
-static int freeze_guest(struct agent *a, const struct wire_header *h, const uint8_t *body)
+static int freeze_guest(struct agent *a, const uint8_t *body, size_t n)
 {
-	int r = loans_event(a, LOANS_FREEZE);
+	struct wire_freeze m;
+	int r;
 
+	if (wire_freeze_decode(&m, body, n) < 0 || m.how == FREEZE_NONE || m.how >= FREEZE__MAX)
+		return -EPROTO;
+	if ((m.how == FREEZE_SPILL || m.how == FREEZE_SPILL_ALL) && a->state != AGENT_RUNNING)
+		return -EPROTO;
+	r = loans_event(a, LOANS_FREEZE);
 	if (r == 0)
 		r = look_ahead_finish(a);
 	if (r < 0)
@@ -90,7 +61,7 @@ static int freeze_guest(struct agent *a, const struct wire_header *h, const uint
 	if (fault_point(FAULT_GUEST_FREEZE) < 0)
 		agent_end(a, 1, "fault point guest-freeze");
 	prompt_hurry(&a->relaxed, true);
-	agent_freeze(a, h->type);
+	agent_freeze(a, m.how);
 	return 0;
 }
 
@@ -130,8 +101,6 @@ static const struct message urgent[] = {
     {WIRE_TWIN_SOON, AGENT_READY, AGENT_FROZEN, .body = dedup_soon},
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = stats_trace},
     {WIRE_LINK_PING, AGENT_IDLE, AGENT_FROZEN, .body = answer_ping},
-    {WIRE_LINK_LASTS, AGENT_RECEIVING, AGENT_FROZEN, .body = note_lasts},
-    {WIRE_LINK_VERSION, AGENT_RECEIVING, AGENT_FROZEN, .body = note_version},
     {WIRE_LINK_PATIENCE, AGENT_RECEIVING, AGENT_FROZEN, .body = heartbeat_set_patience},
     {WIRE_KILL, AGENT_IDLE, AGENT_FROZEN, .body = guest_has_left},
 };
@@ -157,12 +126,10 @@ static const struct message ordinary[] = {
     {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
     {WIRE_LONG_ASK, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
     {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
-    {WIRE_DIRECT_OFFER, AGENT_RUNNING, AGENT_RUNNING, .body = decline_offer},
     {WIRE_SIGNAL, AGENT_RUNNING, AGENT_RUNNING, .body = signal_arrives},
     {WIRE_HALT, AGENT_READY, AGENT_FROZEN, .body = jobctl_halt},
     {WIRE_MAPPED, AGENT_RUNNING, AGENT_RUNNING, .body = agent_mapped},
     {WIRE_FORKED, AGENT_RUNNING, AGENT_RUNNING, .body = fork_told},
-    {WIRE_FORK_PIDFD, AGENT_RUNNING, AGENT_RUNNING, .body = fork_pidfd_told},
     {WIRE_YOUNG, AGENT_RUNNING, AGENT_RUNNING, .body = fork_young},
     {WIRE_YOUNG_WANTED, AGENT_RUNNING, AGENT_RUNNING, .body = preexec_wanted},
     {WIRE_YOUNG_GROWN, AGENT_RUNNING, AGENT_RUNNING, .body = preexec_grown},
@@ -182,13 +149,8 @@ static const struct message ordinary[] = {
     {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
     {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = look_ahead_begin},
     {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .body = send_precopy},
-    {WIRE_FREEZE_SOON, AGENT_READY, AGENT_FROZEN, .whole = look_ahead_begin},
-    {WIRE_FREEZE, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
-    {WIRE_FREEZE_ON, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
-    {WIRE_FREEZE_KEPT, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
-    {WIRE_FREEZE_HELD, AGENT_READY, AGENT_FROZEN, .whole = freeze_guest},
-    {WIRE_FREEZE_SPILL, AGENT_RUNNING, AGENT_RUNNING, .whole = freeze_guest},
-    {WIRE_FREEZE_SPILL_ALL, AGENT_RUNNING, AGENT_RUNNING, .whole = freeze_guest},
+    {WIRE_LAYOUT_ASK, AGENT_READY, AGENT_FROZEN, .whole = look_ahead_begin},
+    {WIRE_FREEZE, AGENT_READY, AGENT_FROZEN, .body = freeze_guest},
     {WIRE_SPILL_KEPT, AGENT_FROZEN, AGENT_FROZEN, .body = spill_kept},
     {WIRE_POSTCOPY_REQUEST, AGENT_FROZEN, AGENT_FROZEN, .body = postcopy_give},
     {WIRE_RESUME, AGENT_RUNNING, AGENT_FROZEN, .body = resume_guest},

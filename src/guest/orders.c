@@ -46,7 +46,6 @@ struct orders {
 	int early; /* a signal that came while the guest could not be sent home; or 0 */
 	unsigned signals; /* that were found pending in the guest */
 	uint64_t call_us; /* what a call took that does not sleep, when the guest last made some */
-	bool wants_speed, wants_spins; /* an older godwitd knows neither HELPER_SPEED nor HELPER_SPINS */
 };
 
 struct orders *orders_new(void)
@@ -126,7 +125,6 @@ static int say_hello(struct agent *a)
 				      .state = a->state >= AGENT_RUNNING || a->family->born ? HELPER_AWAY
 											    : HELPER_PREPARING,
 				      .pid = a->home_pid,
-				      .start_time = WIRE_HELPER_BUDGET,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->orders->host),
 				      .mig = a->mig,
@@ -161,17 +159,6 @@ static uint8_t treat_here(struct agent *a)
 	return drawn && a->treat == TREAT_AUTO ? TREAT_CPU : a->treat;
 }
 
-static void say_spins(struct agent *a)
-{
-	struct wire_helper_spins m = {.us = a->spins.ns / NSEC_PER_USEC};
-	struct buf b;
-
-	buf_init(&b, MESSAGE_MAX);
-	if (a->orders->wants_spins && m.us && wire_helper_spins_encode(&m, &b) == 0)
-		(void)!send_helper(a, &b);
-	buf_release(&b);
-}
-
 void agent_say_status(struct agent *a)
 {
 	uint64_t call_us;
@@ -188,6 +175,7 @@ void agent_say_status(struct agent *a)
 				       .state = HELPER_AWAY,
 				       .calls = a->seq - a->spins.calls + stats_as_calls(a, call_us),
 				       .call_us = call_us,
+				       .spin_us = a->spins.ns / NSEC_PER_USEC,
 				       .last_home_reason = a->orders->unwanted   ? REASON_EVICTED
 							   : a->postcopy->spills ? REASON_SPILLS
 										 : 0,
@@ -195,7 +183,6 @@ void agent_say_status(struct agent *a)
 				       .stopped = a->b.head.stopped};
 
 	a->answered_ns = a->answered = 0;
-	say_spins(a);
 	use = agent_use(a);
 	m.cpu_us = use.cpu_us;
 	m.rss = use.rss;
@@ -210,7 +197,7 @@ void agent_say_speed(struct agent *a, uint32_t mib)
 	struct buf b;
 
 	buf_init(&b, MESSAGE_MAX);
-	if (a->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
+	if (wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
 		(void)!send_helper(a, &b);
 	buf_release(&b);
 }
@@ -222,6 +209,8 @@ static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 	int r = wire_helper_guest_decode(&m, body, n);
 
 	if (r < 0 || a->state != AGENT_IDLE || m.mig != a->mig || m.psk.len > sizeof(a->psk) || m.pid <= 1)
+		return -EPROTO;
+	if (cpu_hiding_configure(m.cpu_features) < 0)
 		return -EPROTO;
 	a->link_id = m.link_id;
 	memcpy(a->psk, m.psk.data, m.psk.len);
@@ -247,7 +236,6 @@ static void connect_anew(struct agent *a, uint64_t pause_ns)
 	loop_remove(take_ptr(a->orders->watch));
 	if (a->orders->helper >= 0)
 		(void)close(take_fd(&a->orders->helper));
-	a->orders->wants_speed = a->orders->wants_spins = false; /* the next daemon may be older */
 	if (!loop_add_timer(a->loop, clock_mono_ns() + pause_ns, orders_connect, a))
 		agent_end(a, 1, "out of memory");
 }
@@ -343,8 +331,6 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		r = -EPROTO;
 	if (r == 0 && h.type == WIRE_HELPER_GUEST) {
 		r = prepare_guest(a, msg + WIRE_HEADER_SIZE, h.length);
-	} else if (r == 0 && h.type == WIRE_HELPER_HIDE_CPU && a->state == AGENT_IDLE) {
-		r = cpu_hiding_told(msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_LINK) {
 		r = take_link(a, msg + WIRE_HEADER_SIZE, h.length, passed);
 		passed = -1;
@@ -356,10 +342,6 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		nice_look(a);
 	} else if (r == 0 && h.type == WIRE_HELPER_HOLD) {
 		a->hold_due = true;
-	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPEED) {
-		a->orders->wants_speed = true;
-	} else if (r == 0 && h.type == WIRE_HELPER_SAY_SPINS) {
-		a->orders->wants_spins = true;
 	} else if (r == 0 && h.type == WIRE_HELPER_CROWDING) {
 		r = stats_crowding_told(a, msg + WIRE_HEADER_SIZE, h.length);
 	} else if (r == 0 && h.type == WIRE_HELPER_NO_DIRECT) {

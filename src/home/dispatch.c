@@ -37,7 +37,7 @@ static int check_permitted(struct deputy *d)
 
 	if (call_is(m) == SYSC_IS_CLONE)
 		return call_makes_thread(m) || fork_permitted(m->args[0]) ? 0 : -EPERM;
-	if (call_is(m) == SYSC_IS_SIGRETURN || sysc_is_exception(m->nr, m->args)) /* the deputy makes neither */
+	if (call_is(m) == SYSC_IS_SIGRETURN) /* the deputy does not make it */
 		return 0;
 	if (call_is(m) == SYSC_IS_RESTART)
 		return m->reissue && d->restart.live && d->restart.nr == m->nr ? 0 : -EPERM;
@@ -87,8 +87,6 @@ static int dispatch_call(struct deputy *d)
 	d->call.precedes = signals_take_retry(d) && !sysc_may_block(m->nr);
 	if (call_is(m) == SYSC_IS_EXIT_THREAD && s->threads_n > 1 && d == s->threads[0])
 		return -EPROTO;
-	if (sysc_is_exception(m->nr, m->args))
-		return call_take_home(d, REASON_CALL_HOME);
 	if (signals_meet_call(d))
 		return call_take_home(d, REASON_SIGNAL);
 	effects_before_call(d);

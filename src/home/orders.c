@@ -48,7 +48,6 @@
 #define ESTIMATE_FIXED_US 5000
 
 struct orders {
-	bool wants_speed, wants_silence, wants_writes_lost; /* an older godwitd does not know these messages */
 	int helper; /* connection to godwitd, -1 while it is away */
 	struct loop_watch *watch;
 	char home[65]; /* this node's name */
@@ -71,7 +70,6 @@ static void disconnect(struct orders *o)
 	loop_remove(take_ptr(o->watch));
 	(void)close(take_fd(&o->helper));
 	o->mig = 0;
-	o->wants_speed = o->wants_silence = o->wants_writes_lost = false; /* the next one may be older */
 	for (int i = 0; i < ORDER_PLACE__MAX; i++) /* nobody waits for them any more */
 		buf_clear(&o->waiting[i]);
 }
@@ -160,6 +158,7 @@ void shepherd_say_moved(struct shepherd *s, const struct err *e, uint64_t freeze
 void shepherd_say_status(struct shepherd *s)
 {
 	struct wire_call_count counts[ARRAY_SIZE(s->counts)];
+	struct wire_served_count served[SERVED_CALLS];
 	struct wire_helper_status m = {.pid = s->pid,
 				       .host = wire_str(s->host),
 				       .state = s->host[0] ? HELPER_AWAY : HELPER_HOME,
@@ -181,6 +180,7 @@ void shepherd_say_status(struct shepherd *s)
 							       .brought_home = s->counts[i].brought_home};
 	}
 	m.counts = (struct wire_list){.items = counts, .count = n};
+	stats_fill_status(s, &m, served);
 	loans_say_channels(s);
 	buf_init(&b, MESSAGE_MAX);
 	s->status_due = wire_helper_status_encode(&m, &b) == 0 && !shepherd_say_if_room(s, &b);
@@ -192,7 +192,7 @@ void shepherd_say_speed(struct shepherd *s, uint32_t mib)
 	struct buf b;
 
 	buf_init(&b, MESSAGE_MAX);
-	if (s->orders->wants_speed && wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
+	if (wire_helper_speed_encode(&(struct wire_helper_speed){.mib = mib}, &b) == 0)
 		shepherd_say_if_room(s, &b);
 	buf_release(&b);
 }
@@ -203,8 +203,6 @@ int shepherd_say_silence(struct shepherd *s, uint64_t ns)
 	struct buf b;
 	int r;
 
-	if (!s->orders->wants_silence)
-		return 0;
 	buf_init(&b, MESSAGE_MAX);
 	r = wire_helper_silence_encode(&m, &b);
 	return r < 0 ? r : shepherd_say(s, &b);
@@ -216,7 +214,7 @@ bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence)
 	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, MESSAGE_MAX);
-	return s->orders->wants_writes_lost && wire_helper_writes_lost_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0;
+	return s->orders->helper >= 0 && wire_helper_writes_lost_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0;
 }
 
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
@@ -440,25 +438,6 @@ static int note_move(struct shepherd *s, const uint8_t *body, size_t n)
 	return r < 0 ? r : buf_append(&s->orders->waiting[ORDER_NEW], body, n);
 }
 
-static int want_speed(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	s->orders->wants_speed = true;
-	return 0;
-}
-
-static int want_silence(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	s->orders->wants_silence = true;
-	return 0;
-}
-
-static int want_writes_lost(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	s->orders->wants_writes_lost = true;
-	late_errors_tell_daemon(s);
-	return 0;
-}
-
 static int set_trace(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_helper_trace_on m;
@@ -495,34 +474,30 @@ static int give_up_host(struct shepherd *s, const uint8_t *body, size_t n)
 	return r;
 }
 
-static int set_lending(struct shepherd *s, const uint8_t *body, size_t n)
+static int apply_settings(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct wire_helper_files m;
-	int r = wire_helper_files_decode(&m, body, n);
+	struct wire_helper_settings m;
+	int r = wire_helper_settings_decode(&m, body, n);
 
+	if (r == 0)
+		r = heartbeat_configure(s, &m);
+	if (r == 0)
+		r = loans_allow_direct(s, m.direct, m.loose);
 	return r < 0 ? r : loans_allow(s, m.lend);
 }
 
-/* What godwitd may send. A newer one may send more, which is passed over. */
+/* What godwitd may send. */
 static const struct order {
 	enum wire_type type;
 	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
 } orders[] = {
     {WIRE_HELPER_MOVE, note_move},
     {WIRE_HELPER_TRACE_ON, set_trace},
-    {WIRE_HELPER_SAY_SERVED, stats_wanted},
-    {WIRE_HELPER_SAY_CHANNELS, stats_channels_wanted},
-    {WIRE_HELPER_SAY_SPEED, want_speed},
-    {WIRE_HELPER_SAY_SILENCE, want_silence},
-    {WIRE_HELPER_SAY_WRITES_LOST, want_writes_lost},
     {WIRE_HELPER_ROOM, room_told},
     {WIRE_HELPER_MEASURE, room_measure},
-    {WIRE_HELPER_TREAT, heartbeat_set_treat},
+    {WIRE_HELPER_SETTINGS, apply_settings},
     {WIRE_HELPER_TELL, tell_sentence},
     {WIRE_HELPER_GIVE_UP, give_up_host},
-    {WIRE_HELPER_FILES, set_lending},
-    {WIRE_HELPER_DIRECT, loans_allow_direct},
-    {WIRE_HELPER_PATIENCE, heartbeat_set_patience},
     {WIRE_HELPER_CHECKPOINTS, checkpoints_configure},
     {WIRE_HELPER_CHECKPOINT, checkpoint_wanted},
     {WIRE_HELPER_KEEPER, spill_order_keeper},
@@ -590,6 +565,8 @@ int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 	s->orders->helper = helper;
 	s->orders->watch = loop_add_fd(s->loop, helper, EPOLLIN, on_helper, s);
 	r = s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
+	loans_note_new_daemon(s);
+	late_errors_tell_daemon(s);
 	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
 }
 

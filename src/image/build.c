@@ -361,8 +361,6 @@ static int take_vmas(struct builder *b, const uint8_t *body, size_t n, struct er
 		    (v.flags & ~(0xffffU | VMA_TRAVELS)) || file >> BUILD_FILE_BITS || (v.prot & ~7U) ||
 		    (nameless && v.file))
 			return err_set(e, -EPROTO, "a mapping of the image is malformed");
-		if (v.flags & VMA_VDSO)
-			b->home_clears = v.flags & VMA_CLEARS;
 		r = guards_decode(&b->target, &b->guards, &v);
 		if (r < 0)
 			return err_set(e, r, "no memory for the list of mappings");

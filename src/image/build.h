@@ -77,7 +77,6 @@ struct builder {
 	struct image_maps current; /* of the task; for a deputy numbered like the image */
 	struct image_maps target;
 	struct image_maps guards; /* parts of target: guards.h */
-	uint32_t home_clears; /* VMA_CLEARS, or 0 */
 	struct image_maps ahead; /* fresh only: laid out before the process stood still; empty: nothing was */
 	uint64_t ahead_deadline_ns; /* of having memory ready */
 	bool begun, laid_out, complete; /* complete: IMAGE_END has been seen, whatever became of it */

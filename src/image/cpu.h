@@ -17,8 +17,6 @@ void cpu_layout_here(struct cpu_layout *ret);
 
 /* Reads the extended state of a stopped task; buf has XSTATE_MAX bytes; length or -errno. */
 ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf) _must_check_;
-/* Marks those sets of registers as unused that `to` lacks, and that a process can do without. */
-void cpu_drop_spare_sets(uint8_t *state, const struct cpu_layout *to);
 /* Brings a state of n bytes from layout `from` into layout `to`, whose size is given; the rest of it becomes zero.
  * -EPROTO, -ENOEXEC. */
 int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, const uint8_t *state, size_t n,

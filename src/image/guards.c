@@ -23,25 +23,6 @@
 #define PROT_SHIFT 13
 static_assert(VMA_GUARD == 1 << (PROT_SHIFT - 1), "both are in the 16 bits that travel");
 
-bool guards_are_made_by(uint64_t advice)
-{
-	return (int)advice == INSTALL;
-}
-
-bool guards_in_message(const uint8_t *body, size_t n)
-{
-	struct wire_image_vmas m;
-	struct wire_vma v;
-
-	if (wire_image_vmas_decode(&m, body, n) < 0)
-		return false;
-	while (wire_vma_next(&m.vmas, &v)) {
-		if (v.flags & VMA_GUARD)
-			return true;
-	}
-	return false;
-}
-
 bool guards_known(void)
 {
 	static enum { UNKNOWN, YES, NO } known;
@@ -148,8 +129,6 @@ uint64_t guards_encode(const struct image_maps *guards, const struct image_vma *
 				 .prot = v->flags & VMA_AT_HOME ? PROT_NONE : v->prot,
 				 .flags = v->flags & VMA_TRAVELS,
 				 .file = file};
-	if (v->flags & VMA_VDSO)
-		ret->flags |= v->flags & VMA_CLEARS;
 	if (guards_part(guards, at, v->end, &ret->end)) {
 		ret->flags |= VMA_GUARD | v->prot << PROT_SHIFT;
 		ret->prot = PROT_NONE;

@@ -15,9 +15,6 @@
 #include "build.h"
 
 bool guards_is_advice(uint64_t advice); /* of madvise(2) */
-bool guards_are_made_by(uint64_t advice); /* it is the one that installs them */
-/* Does this body of IMAGE_VMAS name a guard? */
-bool guards_in_message(const uint8_t *body, size_t n);
 /* Has this kernel such guards? */
 bool guards_known(void);
 /* Linux 6.13 and 6.14: it has, and shows them as if they were swapped out. */

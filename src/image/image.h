@@ -38,7 +38,6 @@ enum vma_flag {
 	VMA_MERGEABLE = 1 << 10,
 	VMA_SCRATCH = 1 << 11, /* ours, in a deputy */
 	VMA_GUARD = 1 << 12, /* in a message only: guards.h, which also uses the next three bits */
-	VMA_CLEARS = 1 << 13, /* in a message only, of the vdso: home can make a process without handlers */
 	VMA_INTACT = 1 << 14, /* after FREEZE_HELD: each part lies where it lay when the process left home */
 	/* What confines: never in an image, but for a little locked memory, and shared memory that nobody else has. */
 	VMA_MAYWRITE = 1 << 16,

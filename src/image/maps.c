@@ -384,7 +384,7 @@ static int parse_vma(struct image_maps *m, const char *line)
 		v.offset = 0;
 	}
 	if (strncmp(name, "[vdso]", 6) == 0) {
-		v.flags |= VMA_VDSO | VMA_CLEARS; /* only home's vdso has a name */
+		v.flags |= VMA_VDSO;
 		m->vdso_start = v.start;
 		m->vdso_end = v.end;
 	} else if (strncmp(name, "[vvar", 5) == 0) {

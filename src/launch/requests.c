@@ -220,16 +220,6 @@ static pid_t do_kill(struct client *c, const struct order *o, struct err *e)
 	return (pid_t)o->pid;
 }
 
-static int decode_limit(struct order *o, const uint8_t *body, size_t n)
-{
-	struct wire_launch_limit m;
-	int r = wire_launch_limit_decode(&m, body, n);
-
-	if (r == 0)
-		*o = (struct order){.id = m.id, .pid = m.pid, .quotas.job_milli = m.cpu_milli};
-	return r < 0 ? r : wire_str_copy(o->quotas.job, sizeof(o->quotas.job), m.job);
-}
-
 static int decode_bound(struct order *o, const uint8_t *body, size_t n)
 {
 	struct wire_launch_bound m;
@@ -268,12 +258,10 @@ static pid_t do_limit(struct client *c, const struct order *o, struct err *e)
 static int count_calls(struct client *c, const uint8_t *body, size_t n)
 {
 	struct wire_process_io io[CALLS_MAX];
-	struct wire_io_calls one, counts[CALLS_MAX];
-	struct wire_launch_called old;
+	struct wire_process_id one;
 	struct wire_launch_io reply;
 	struct wire_launch_calls m;
 	struct err e = {0};
-	bool understood = false;
 	char path[320];
 	uint32_t k = 0;
 	int r;
@@ -282,20 +270,14 @@ static int count_calls(struct client *c, const uint8_t *body, size_t n)
 	buf_init(&b, 0);
 	if (wire_launch_calls_decode(&m, body, n) < 0)
 		return -EPROTO;
-	while (k < CALLS_MAX && wire_io_calls_next(&m.processes, &one)) {
-		understood |= one.calls != 0;
-		if (io_read(one.pid, &io[k]) < 0)
-			continue;
-		counts[k] = (struct wire_io_calls){.pid = one.pid, .calls = io[k].reads + io[k].writes};
-		k++;
-	}
-	old.processes = (struct wire_list){.items = counts, .count = k};
+	while (k < CALLS_MAX && wire_process_id_next(&m.processes, &one))
+		k += io_read(one.pid, &io[k]) == 0;
 	reply.processes = (struct wire_list){.items = io, .count = k};
-	r = understood ? wire_launch_io_encode(&reply, &b) : wire_launch_called_encode(&old, &b);
+	r = wire_launch_io_encode(&reply, &b);
 	/* A daemon that takes no answer now will ask again. */
 	if (r == 0)
 		(void)!send(c->fd, buf_head(&b), b.len, MSG_NOSIGNAL | MSG_DONTWAIT);
-	if (understood && spawn_find("godwit-shepherd", path, sizeof(path), &e) == 0)
+	if (spawn_find("godwit-shepherd", path, sizeof(path), &e) == 0)
 		spawn_zygote(&c->launcher->shepherds, path);
 	return 0;
 }
@@ -313,7 +295,6 @@ static const struct request {
     {WIRE_LAUNCH_OPENER, decode_opener, check_executor, do_opener},
     {WIRE_LAUNCH_HOOK, decode_hook, check_hook_of, do_hook},
     {WIRE_LAUNCH_KILL, decode_kill, check_kill, do_kill},
-    {WIRE_LAUNCH_LIMIT, decode_limit, check_limit, do_limit},
     {WIRE_LAUNCH_BOUND, decode_bound, check_limit, do_limit},
     {WIRE_LAUNCH_CALLS, .question = count_calls},
 };

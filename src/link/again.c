@@ -82,7 +82,6 @@ struct again {
 	unsigned refused, unanswered; /* so many of the last attempts */
 	bool abrupt; /* it began with a reset, and nobody has listened since */
 	bool answers; /* our godwitd hears from the other node, as of its last HELPER_WHERE */
-	bool pong; /* a PEER_PONG has come since, by which it says so for the next one */
 	int daemon; /* -1: not connected */
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
@@ -300,8 +299,7 @@ void link_take_connection(struct link *l, int fd)
 
 static void take_address(struct again *g, const struct wire_helper_where *m)
 {
-	g->answers = g->pong;
-	g->pong = false;
+	g->answers = m->heard;
 	if (!g->answers)
 		g->refused = 0;
 	if (wire_str_equal(m->address, g->address) && m->port == g->port)
@@ -343,8 +341,6 @@ static void hear_daemon(struct link *l, uint64_t now)
 		} else if (h.type == WIRE_HELPER_WHERE &&
 			   wire_helper_where_decode(&where, msg + WIRE_HEADER_SIZE, h.length) == 0) {
 			take_address(g, &where);
-		} else if (h.type == WIRE_PEER_PONG) {
-			g->pong = true;
 		}
 		if (fd >= 0)
 			(void)close(take_fd(&fd));
@@ -493,7 +489,7 @@ static void search_ends(struct again *g)
 	forget_daemon(g);
 	g->since_ns = g->asked_ns = g->tried_ns = 0;
 	g->refused = g->unanswered = 0;
-	g->answers = g->pong = false;
+	g->answers = false;
 }
 
 /* No godwitd will ever help: where it would listen has been removed. */

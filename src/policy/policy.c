@@ -125,7 +125,7 @@ int policy_new(const struct policy_limits *limits, const struct policy_config *c
 	p->self.incarnation = p->first_incarnation = config->incarnation;
 	p->start_ns = now_ns;
 	p->self.mem_free = p->mem_now = config->mem_free; /* configure() bounds it */
-	p->self.state = POLICY_UP | POLICY_ANSWERS;
+	p->self.state = POLICY_UP;
 	memcpy(p->self.name, config->name, sizeof(p->self.name));
 	(void)configure(p, config); /* was checked above */
 	*ret = p;

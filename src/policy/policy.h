@@ -41,9 +41,7 @@ enum policy_state {
 	POLICY_ACCUSED =
 	    16, /* who passes the entry on has asked the node and not been answered: a hint to ask it oneself */
 	POLICY_FREED = 32, /* it has free CPUs since just now: whoever hears it from the node itself looks at once */
-	/* 64 is used by src/node on the wire */
 	POLICY_CUT = 128, /* never on the wire: this node can open no connection to it, and so send it nothing */
-	POLICY_ANSWERS = 256, /* its daemon knows PEER_ASK */
 	/* 512 and 1024 are used by src/node on the wire */
 	POLICY_FOREIGN = 2048, /* never on the wire: a machine of another kind, which cannot run our programs */
 };

@@ -18,6 +18,8 @@
 
 static const uint8_t magic[8] = {'g', 'o', 'd', 'w', 'i', 't', 'R', '\n'};
 
+constexpr uint32_t STATE_UNUSED = 256; /* set in the recordings of version 0.1.1, without effect on a decision */
+
 struct tape {
 	uint8_t *bytes;
 	size_t at, n; /* n: what there is to read, or room to write */
@@ -166,6 +168,7 @@ static void over_entry(struct tape *t, struct policy_node *e)
 	NUMBER(t, e->seq);
 	NUMBER(t, e->age_us);
 	NUMBER(t, e->state);
+	e->state &= ~STATE_UNUSED;
 	NUMBER(t, e->cpus_milli);
 	NUMBER(t, e->speed);
 	NUMBER(t, e->load_milli);

@@ -28,9 +28,9 @@ NESTED = {"iovin": "IOV_IN", "iovout": "IOV_OUT", "msgin": "MSG_IN", "msgout": "
 WITH_LENGTH = {"iovin", "iovout", "mmsgin", "fdset", "caps"}
 SHOWS = ["none", "bytes", "ints", "time"]
 RULES = {"always": "ALWAYS", "ok": "OK", "pos": "POS", "intr": "INTR", "ret": "RET", "soft": "ALWAYS"}
-FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "newer", "stable", "unsettles",
+FLAGS = {"block", "range", "allocates", "counted", "reads", "writes", "waits", "receives", "spreads", "early", "stable", "unsettles",
          "current", "alters", "enters", "signals", "stores", "splices"}
-CASE_FLAGS = {"early", "newer"}
+CASE_FLAGS = {"early"}
 NAME = r"[a-z_][a-z0-9_]*"
 
 

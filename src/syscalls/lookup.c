@@ -364,14 +364,6 @@ int sysc_permitted(unsigned nr, const uint64_t args[6])
 	return cls == SYSC_FORWARD || cls == SYSC_EXIT ? 0 : -EPERM;
 }
 
-bool sysc_is_exception(unsigned nr, const uint64_t args[6])
-{
-	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_case *c;
-
-	return row && row->cls == SYSC_FORWARD && sysc_decide(row, args, &c) == SYSC_HOME;
-}
-
 bool sysc_polls(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
@@ -383,14 +375,6 @@ bool sysc_polls(unsigned nr, const uint64_t args[6])
 			return !args || (int)args[i] == 0;
 	}
 	return false;
-}
-
-bool sysc_is_newer(unsigned nr, const uint64_t args[6])
-{
-	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_case *c = NULL;
-
-	return row && sysc_decide(row, args, &c) == SYSC_FORWARD && (row->detail->newer || (c && c->newer));
 }
 
 enum sysc_leaves sysc_leaves(unsigned nr, const uint64_t args[6], int fd)

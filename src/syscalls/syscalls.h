@@ -95,9 +95,6 @@ int sysc_apply(const uint8_t *answer, size_t n, const struct sysc_memory *mem);
 /* Shepherd: may this call with these arguments be asked for by a guest at all (class FORWARD or EXIT)?
  * A hostile host gets -EPERM here, not the owner's rights to mount or ptrace. */
 int sysc_permitted(unsigned nr, const uint64_t args[6]);
-/* A call that is forwarded, but not with these arguments. A host with an older table may forward it all the same. */
-bool sysc_is_exception(unsigned nr, const uint64_t args[6]);
-bool sysc_is_newer(unsigned nr, const uint64_t args[6]); /* the flag of syscalls.tbl */
 
 /* Shepherd, before sysc_place(): does every argument that the kernel takes for an address lie in a segment that is
  * long enough? Otherwise the call would read or write the deputy's own memory. 0, -EPERM, or -EPROTO. */

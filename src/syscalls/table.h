@@ -119,7 +119,7 @@ struct sysc_case {
 	uint8_t nconds;
 	struct sysc_cond cond[3];
 	const struct sysc_arg *arg[6]; /* NULL: as in the row */
-	bool early, newer; /* besides the flags of its row */
+	bool early; /* besides the flags of its row */
 	uint8_t is, undo; /* enum sysc_meaning, enum sysc_undo */
 };
 
@@ -128,7 +128,7 @@ struct sysc_detail {
 	uint8_t nargs;
 	uint8_t own_mask; /* 1 + index of the argument with the signal mask that it sleeps with; 0: it has none */
 	/* The flags, which syscalls.tbl explains. */
-	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, newer, stable, unsettles,
+	bool block, range, allocates, counted, reads, writes, waits, receives, spreads, early, stable, unsettles,
 	    current, alters, enters, signals, stores, splices;
 	uint8_t is, undo; /* enum sysc_meaning, enum sysc_undo; of a row without one, the case decides */
 	uint16_t ncases;

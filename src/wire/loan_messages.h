@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What LOAN_GRANT, LOAN_SYNC and LOAN_RETURN carry. A receiver skips tags that it does not know, and a host returns a
- * loan of a kind that it does not know. So neither needs a new version of the link. Numbers are never used again.
+ * What LOAN_GRANT, LOAN_SYNC and LOAN_RETURN carry.
  */
 #ifndef GODWIT_WIRE_LOAN_MESSAGES_H
 #define GODWIT_WIRE_LOAN_MESSAGES_H

@@ -17,7 +17,7 @@ enum reason {
 enum reason_kind { REASON_KIND_confine, REASON_KIND_node, REASON_KIND_call, REASON_KIND_other };
 
 bool reason_exists(unsigned reason);
-/* For numbers that do not exist, for example from a newer node: "UNKNOWN", "unknown", a sentence that says so, other.
+/* For numbers that do not exist: "UNKNOWN", "unknown", a sentence that says so, other.
  */
 const char *reason_name(unsigned reason); /* "THREADS" */
 const char *reason_word(unsigned reason); /* "threads" */

@@ -30,7 +30,7 @@
 #include "../base/clock.h"
 
 #ifndef WIRE_PROTOCOL /* a test builds a daemon of another version */
-#define WIRE_PROTOCOL 1 /* grows with each change that an older program would not understand */
+#define WIRE_PROTOCOL 2 /* grows with each release that changes a message; programs of another protocol are refused */
 #endif
 
 /* A str or bytes field: not owned, without a NUL at its end. */
@@ -64,9 +64,6 @@ enum device_gives { DEVICE_GIVES_NOTHING, DEVICE_GIVES_END, DEVICE_GIVES_ZEROS, 
 #define LONG_PART_BYTES WIRE_LONG_PART_CONTENT_MAX /* of each but the last */
 #define LONG_AHEAD (16 * LONG_PART_BYTES) /* asked for at a time: 10 Gb/s with a trip of 3 ms */
 
-/* args[1] of the CALL for a new process: the host can look after it as a young one, although it has a memory of its
- * own. */
-#define FORK_MAY_BE_YOUNG 1U
 /* So long after home's last LINK_PING an agent reads lent files; then home may have let somebody write them. */
 #define FILE_TERM_NS (10 * NSEC_PER_SEC)
 #define SIGNALS_TERM_NS (10 * NSEC_PER_MSEC) /* so long a host keeps lent signals, and one may wait */
@@ -91,13 +88,12 @@ enum wire_from {
 
 #define WIRE_STATE_KIND_SHIFT 9 /* node_entry.state has two bits of enum machine_kind */
 #define WIRE_STATE_KIND(state) ((state) >> WIRE_STATE_KIND_SHIFT & 3)
-#define WIRE_STATE_NEWER 64 /* node_entry.state: its node knows the messages after version 0.1.0; see PROTOCOL.md */
 
 /* State of a helper in HELPER_HELLO and HELPER_STATUS. */
 /* Names of the program that traces a process: while that is away, and when it is at home and has a call to end. */
 #define SHEPHERD_COMM "godwit-shepherd"
 #define SHEPHERD_REST_COMM "godwit-rest"
-/* A shepherd sends it to the daemon when it connects again. Its user may not, and older daemons ignore it. */
+/* A shepherd sends it to the daemon when it connects again. Its user may not. */
 #define HELPER_PROOF_SIGNAL SIGURG
 
 enum helper_state {
@@ -107,7 +103,7 @@ enum helper_state {
 	HELPER_PREPARING, /* an agent that waits for its guest */
 };
 
-/* How the user of a process, or itself, wants it to be treated; in HELPER_TREAT, LINK_PING and HELPER_STATUS. */
+/* How the user of a process, or itself, wants it to be treated; in HELPER_SETTINGS, LINK_PING and HELPER_STATUS. */
 enum process_treat {
 	TREAT_AUTO,
 	TREAT_CPU, /* its calls do not count against a move */
@@ -123,6 +119,17 @@ enum exec_error { /* EXEC_ERROR */
 		  EXEC_ERROR_AGAIN, /* not begun: another link is needed */
 		  EXEC_ERROR_LOST, /* begun, and lost */
 		  EXEC_ERROR_BUSY, /* more runs there than the caller allowed */
+};
+
+enum freeze_kind { /* FREEZE: what the host sends once the guest has stopped */
+		   FREEZE_NONE, /* never in a message */
+		   FREEZE_WHOLE, /* the whole image */
+		   FREEZE_POSTCOPY, /* for another host; large mappings may stay until that host asks for them */
+		   FREEZE_PRECOPIED, /* without the pages that PRECOPY_PAGES has brought home */
+		   FREEZE_HELD, /* without the pages that never left home */
+		   FREEZE_SPILL, /* no image, but the pages above the budget by SPILL_PAGES, and IMAGE_END */
+		   FREEZE_SPILL_ALL, /* the same for all pages that can be spilled */
+		   FREEZE__MAX
 };
 
 enum helper_kind { HELPER_SHEPHERD = 1, HELPER_AGENT = 2 }; /* HELPER_HELLO */
@@ -151,7 +158,7 @@ enum helper_room { /* HELPER_ROOM: does the process fit at home? */
 		   HELPER_ROOM_YES,
 		   HELPER_ROOM_WAIT, /* no, and another node is being tried */
 };
-enum served_by { SERVED_KEPT = 1, SERVED_DIRECT }; /* SERVED_CALL */
+enum served_by { SERVED_HOME, SERVED_KEPT, SERVED_DIRECT }; /* SERVED_CALL, HELPER_TRACE */
 #define SERVED_CALLS 512 /* numbers of calls in SERVED are below that */
 #define SERVED_PER_TRIP 8 /* so many calls that a host answers count as one trip: 12 us, and 100 */
 #define TRACE_SERVED 2 /* HELPER_TRACE_ON */

@@ -94,11 +94,11 @@ def shapes():
     rng = random.Random(7)
     hello = client_hello()
     for kind in b'PJL':  # whole, cut anywhere, and with what does not belong there
-        begin = b'GODWIT\1' + bytes([kind]) + bytes(8)
+        begin = b'GODWIT\2' + bytes([kind]) + bytes(8)
         for data in (hello, hello[:3], hello[:len(hello) // 2], hello[:-1], hello + hello, hello[:9] + rng.randbytes(len(hello))):
             yield begin + data
     for n in range(1, 16):
-        yield (b'GODWIT\1P' + bytes(8))[:n]
+        yield (b'GODWIT\2P' + bytes(8))[:n]
     yield b''
     yield b'\0' * 16
     yield b'GET / HTTP/1.1\r\n\r\n'
@@ -135,13 +135,13 @@ def garbage(address, port):
 def version(address, port):
     """A client of another version is told which one the node speaks, and is then left alone, whatever kind it is."""
     for kind in b'PLJ':
-        for number in (0, 2, 255):
+        for number in (0, 1, 255):
             with socket.create_connection((address, port), LIMIT) as s:
                 s.sendall(b'GODWIT' + bytes([number, kind]) + bytes(8) + b'more')
                 answer = b''
                 while more := s.recv(64):
                     answer += more
-            if answer != b'GODWIT\1P' + bytes(8):
+            if answer != b'GODWIT\2P' + bytes(8):
                 raise SystemExit(f'version {number}, kind {chr(kind)}: answered with {answer!r}')
 
 

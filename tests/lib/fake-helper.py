@@ -120,7 +120,7 @@ def shepherd():
             error, reason, sentence = -114, 50, 'it is there, with all its memory'
         elif host and not dry_run:
             link = socket.create_connection((address, port))
-            link.sendall(b'GODWIT' + bytes([1, ord('L')]) + struct.pack('<Q', link_id))
+            link.sendall(b'GODWIT' + bytes([2, ord('L')]) + struct.pack('<Q', link_id))
             assert link.recv(2) == b'ok'
             at = host
         elif not dry_run and link:
@@ -128,8 +128,8 @@ def shepherd():
             link, at = None, ''
             used += 1000000
             counts = b''.join(struct.pack('<HQQ', nr, 1000 - nr, 0) for nr in range(3))
-            send(206, struct.pack('<q', pid) + text('') + struct.pack('<BBQQQQQQQIBI', 1, 0, used, used // 4, 0, 2997, 0, 10**6, 2 * 10**6, 0, 0, 3)
-                 + counts)
+            send(206, struct.pack('<q', pid) + text('') + struct.pack('<BBQQQQQQQIB', 1, 0, used, used // 4, 0, 2997, 0, 10**6, 2 * 10**6, 0, 0)
+                 + struct.pack('<QQI', 0, 0, 3) + counts + struct.pack('<I', 0))
         send(205, struct.pack('<QqI', mig, error, reason) + text(sentence) + text(host) + struct.pack('<QQQ', 3100, 20000, 16200000)
              + struct.pack('<I', 1 if refusals else 0) + refusals)
 
@@ -155,7 +155,7 @@ def agent():
             link = socket.socket(fileno=fds[0])
             link.setblocking(True)
             link.sendall(b'ok')
-            send(206, struct.pack('<q', pid) + text(host) + struct.pack('<BBQQQQQQQIBI', 2, 0, 1000, 0, 1 << 20, 5, 0, 0, 0, 0, 0, 0))
+            send(206, struct.pack('<q', pid) + text(host) + struct.pack('<BBQQQQQQQIBQQII', 2, 0, 1000, 0, 1 << 20, 5, 0, 0, 0, 0, 0, 0, 0, 0, 0))
             link.recv(1)  # the end of the link is the end of the guest
             return
 

@@ -25,7 +25,7 @@ shared_module('per-cpu', 'per-cpu.c', name_prefix : '', override_options : ['b_s
 # A daemon that speaks the next version of the protocol: only these files know the number.
 godwitd_next = executable('godwitd-next',
   files('../../src/node/main.c', '../../src/node/cluster/conns.c', '../../src/node/cluster/peers.c', '../../src/node/cluster/join.c', '../../src/wire/wire.c'),
-  c_args : ['-DWIRE_PROTOCOL=2'], dependencies : [node_dep])
+  c_args : ['-DWIRE_PROTOCOL=3'], dependencies : [node_dep])
 # Agents without a folder, or without both: tests/cluster/loan/without.py.
 foreach name, without : {'loans' : ['loan'], 'cache' : ['cache'], 'both' : ['loan', 'cache']}
   kept = []

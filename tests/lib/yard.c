@@ -79,6 +79,7 @@ struct forked {
 
 struct shepherd {
 	bool used, hello;
+	bool keeps; /* it lends nothing */
 	pid_t pid, own_pid, agent_pid;
 	int fd, agent; /* helper connections */
 	char host[65], status[16000];
@@ -329,14 +330,15 @@ static struct shepherd *greeting_shepherd(int fd, pid_t pid)
 	return s;
 }
 
-static void tell_direct(int fd)
+static void tell_settings(int fd, bool lend)
 {
-	struct wire_helper_direct m = {.allowed = y.direct[0] && strcmp(y.direct, "no") != 0,
-				       .loose = wire_str(y.direct[0] == '/' ? y.direct : "")};
+	struct wire_helper_settings m = {.lend = lend,
+					 .direct = y.direct[0] && strcmp(y.direct, "no") != 0,
+					 .loose = wire_str(y.direct[0] == '/' ? y.direct : "")};
 	struct buf b;
 
 	buf_init(&b, 0);
-	if (wire_helper_direct_encode(&m, &b) == 0)
+	if (wire_helper_settings_encode(&m, &b) == 0)
 		send_to(fd, &b, -1);
 }
 
@@ -426,7 +428,7 @@ static void hello(int fd, const uint8_t *body, size_t n)
 		return;
 	}
 	if (y.direct[0])
-		tell_direct(fd);
+		tell_settings(fd, true);
 	tell_checkpoints(fd);
 	for (size_t i = 0; i < SLOTS; i++) {
 		if (y.forked[i].fd && y.forked[i].guest == h.pid) {
@@ -579,14 +581,17 @@ static void forked(const uint8_t *body, size_t n, int fd)
 /* The agent that waits for a short cut gets its connection as that of a child does. */
 static void meet(int fd, const uint8_t *body, size_t n)
 {
-	const struct wire_helper_where where = {wire_str(y.no_short_cuts ? "" : "127.0.0.1"), y.port};
+	const struct wire_helper_where where = {.address = wire_str(y.no_short_cuts ? "" : "127.0.0.1"),
+						.port = y.port};
 	struct forked *f = forked_of(0);
-	struct wire_helper_meet m;
+	struct wire_helper_again m;
 	struct buf b = {0};
 
-	if (!f || wire_helper_meet_decode(&m, body, n) < 0)
+	if (!f || wire_helper_again_decode(&m, body, n) < 0)
 		return;
-	if (m.link_id)
+	if (!m.short_cut) /* here links end with their connections */
+		(void)shutdown(fd, SHUT_RDWR);
+	else if (m.link_id)
 		*f = (struct forked){.fd = fd, .link_id = m.link_id};
 	else if (wire_helper_where_encode(&where, &b) == 0)
 		send_to(fd, &b, -1);
@@ -656,11 +661,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	case WIRE_HELPER_OPENER:
 		start_opener(body, h.length, passed);
 		break;
-	case WIRE_HELPER_MEET:
+	case WIRE_HELPER_AGAIN:
 		meet(fd, body, h.length);
-		break;
-	case WIRE_HELPER_AGAIN: /* here links end with their connections */
-		(void)shutdown(fd, SHUT_RDWR);
 		break;
 	default:
 		break;
@@ -803,12 +805,8 @@ static void command(char *line)
 		if (wire_helper_trace_on_encode(&m, &out) == 0)
 			send_to(s->fd, &out, -1);
 	} else if (sscanf(line, "lend %d %63s", &pid, a) == 2 && (s = shepherd_of(pid))) {
-		struct wire_helper_files m = {.lend = *a == '1'};
-		struct buf out;
-
-		buf_init(&out, 0);
-		if (wire_helper_files_encode(&m, &out) == 0)
-			send_to(s->fd, &out, -1);
+		s->keeps = *a != '1';
+		tell_settings(s->fd, !s->keeps);
 	} else if (sscanf(line, "evict %d", &pid) == 1 && (s = shepherd_of(pid))) {
 		struct wire_helper_evict m = {.reason = REASON_HOST_MEMORY};
 		struct buf out;
@@ -819,7 +817,7 @@ static void command(char *line)
 	} else if (sscanf(line, "direct %199[^\n]", y.direct) == 1) {
 		for (size_t i = 0; i < SLOTS; i++) {
 			if (y.shepherds[i].used && y.shepherds[i].hello)
-				tell_direct(y.shepherds[i].fd);
+				tell_settings(y.shepherds[i].fd, !y.shepherds[i].keeps);
 		}
 	} else if (sscanf(line, "compress %63s", a) == 1) {
 		set_compress(*a != '0');

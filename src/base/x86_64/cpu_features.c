@@ -32,8 +32,7 @@ enum word {
 	EDX_EXTENDED,
 	REGISTERS, /* XCR0: the sets that the kernel has enabled */
 	MORE_REGISTERS,
-	WORDS_TOLD,
-	EDX_7_1 = WORDS_TOLD,
+	EDX_7_1,
 	WORDS
 };
 enum { EAX, EBX, ECX, EDX };
@@ -59,7 +58,7 @@ static const struct feature {
 	enum word word;
 	unsigned bit;
 	const char *name;
-	enum use { USED, KEYS, UNUSED, UNTOLD, AVX512 } kind;
+	enum use { USED, KEYS, UNUSED } kind;
 } features[] = {
 #define FEATURE(word, bit, name, kind) {word, bit, name, kind},
 #include "cpu_features.def"
@@ -71,7 +70,7 @@ static size_t place_of(enum word w)
 	return sizeof(ARCHITECTURE) + w * sizeof(uint32_t);
 }
 
-/* What an older version has not looked at counts as absent. */
+/* A word that the bytes lack counts as zero. */
 static uint32_t word_of(const struct cpu_features *f, enum word w)
 {
 	uint32_t v = 0;
@@ -91,18 +90,13 @@ static bool has(const struct cpu_features *f, const struct feature *x)
 	return word_of(f, x->word) >> x->bit & 1;
 }
 
-static bool is_told(const struct feature *x)
-{
-	return x->kind != UNTOLD && x->kind != AVX512;
-}
-
 static void ask_processor(struct cpu_features *ret)
 {
-	uint32_t words[WORDS_TOLD] = {0}, low = 0, high = 0;
+	uint32_t words[WORDS] = {0}, low = 0, high = 0;
 
 	static_assert(sizeof(ARCHITECTURE) + sizeof(words) <= CPU_FEATURES_MAX, "the bytes fit");
-	*ret = (struct cpu_features){.bytes = ARCHITECTURE, .n = place_of(WORDS_TOLD)};
-	for (enum word w = 0; w < WORDS_TOLD; w++) {
+	*ret = (struct cpu_features){.bytes = ARCHITECTURE, .n = place_of(WORDS)};
+	for (enum word w = 0; w < WORDS; w++) {
 		const struct source *s = &sources[w];
 		uint32_t r[4];
 
@@ -110,10 +104,8 @@ static void ask_processor(struct cpu_features *ret)
 						 &r[ECX], &r[EDX]))
 			words[w] = r[s->reg];
 	}
-	for (const struct feature *x = features; x < features + ARRAY_SIZE(features); x++) {
-		if (is_told(x))
-			set_word(ret, x->word, word_of(ret, x->word) | (words[x->word] & 1U << x->bit));
-	}
+	for (const struct feature *x = features; x < features + ARRAY_SIZE(features); x++)
+		set_word(ret, x->word, word_of(ret, x->word) | (words[x->word] & 1U << x->bit));
 	if (words[ECX_1] & bit_OSXSAVE)
 		__asm__ volatile("xgetbv" : "=a"(low), "=d"(high) : "c"(0));
 	set_word(ret, REGISTERS, low);
@@ -141,7 +133,7 @@ const struct cpu_lack *cpu_features_lack(const struct cpu_features *f)
 void cpu_features_drop(struct cpu_features *f, const char *name)
 {
 	for (const struct feature *x = features; x < features + ARRAY_SIZE(features); x++) {
-		if (is_told(x) && !strcmp(x->name, name))
+		if (!strcmp(x->name, name))
 			set_word(f, x->word, word_of(f, x->word) & ~(1U << x->bit));
 	}
 }
@@ -163,7 +155,7 @@ static bool name_difference(const struct cpu_comparison *c, const struct cpu_fea
 	return names[0];
 }
 
-/* A later version, or a later kernel, may know sets of registers that have no row. */
+/* A later kernel may know sets of registers that have no row. */
 static bool lacks_registers(const struct cpu_features *host, const struct cpu_features *home)
 {
 	return (word_of(home, REGISTERS) & ~word_of(host, REGISTERS) & ~MPX_SETS) ||
@@ -216,13 +208,6 @@ bool cpu_features_can_hide(void)
 	return syscall(SYS_arch_prctl, ARCH_SET_CPUID, 1) == 0;
 }
 
-static bool is_shown(const struct cpu_features *home, const struct feature *x)
-{
-	if (x->kind == AVX512)
-		return word_of(home, EBX_7) & bit_AVX512F;
-	return x->kind != UNTOLD && has(home, x);
-}
-
 /* The sizes of XSAVE's area stay the host's, as xgetbv tells its sets whatever we do. */
 void cpu_features_answer(const struct cpu_features *home, uint32_t leaf, uint32_t subleaf, uint32_t ret[static 4])
 {
@@ -230,8 +215,7 @@ void cpu_features_answer(const struct cpu_features *home, uint32_t leaf, uint32_
 	for (const struct feature *x = features; x < features + ARRAY_SIZE(features); x++) {
 		const struct source *s = &sources[x->word];
 
-		if (s->leaf && s->leaf == leaf && (s->subleaf == ANY_SUBLEAF || s->subleaf == subleaf) &&
-		    !is_shown(home, x))
+		if (s->leaf && s->leaf == leaf && (s->subleaf == ANY_SUBLEAF || s->subleaf == subleaf) && !has(home, x))
 			ret[s->reg] &= ~(1U << x->bit);
 	}
 }

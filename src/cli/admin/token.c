@@ -62,8 +62,6 @@ int verb_token(struct cli *cx)
 		(void)err_set(&e, -EINVAL, "token: a token serves for 30d at most, not %s", cli_value(cx, "for"));
 		return cli_fail(&e);
 	}
-	if ((uses > 1 || seconds) && client_needs_newer(cx->at, seconds ? "for" : "uses", &e) < 0)
-		return cli_fail(&e);
 	params = json_pack("{s:I}", "uses", (json_int_t)uses);
 	if (seconds)
 		(void)json_object_set_new(params, "seconds", json_integer((json_int_t)seconds));

@@ -182,18 +182,3 @@ int client_ask(const char *at, const char *method, json_t *params, unsigned seco
 		r = client_receive(&c, clock_mono_ns() + seconds * NSEC_PER_SEC, ret, NULL, e);
 	return r;
 }
-
-int client_needs_newer(const char *at, const char *option, struct err *e)
-{
-	_cleanup_json_ json_t *reply = NULL;
-	struct err unused = {0};
-	const char *version;
-
-	if (client_ask(at, "Status", json_object(), STATUS_SECONDS, &reply, &unused) < 0)
-		return 0;
-	version = json_string_value(json_object_get(reply, "version"));
-	if (!version || strcmp(version, "0.1.0") != 0)
-		return 0;
-	return err_reason(e, CLI_REASON_NODE_VERSION, -EPROTONOSUPPORT,
-			  "godwitd is of version 0.1.0, which does not know --%s; upgrade and restart it", option);
-}

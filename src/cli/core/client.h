@@ -47,8 +47,4 @@ int client_receive(struct client *c, uint64_t deadline, json_t **ret, bool *ret_
 int client_ask(const char *at, const char *method, json_t *params, unsigned seconds, json_t **ret,
 	       struct err *e) _must_check_;
 
-/* A daemon of version 0.1.0 passes over parameters that it does not know. -EPROTONOSUPPORT, with a sentence about the
- * option, if it is such a one; 0 also if it does not answer. */
-int client_needs_newer(const char *at, const char *option, struct err *e) _must_check_;
-
 #endif

@@ -107,10 +107,9 @@ int verb_nodes(struct cli *cx)
 	const json_t *list;
 	size_t i, n;
 
-	/* The view may be a second old, so the rows are asked for after it. A daemon of 0.1.0 has none, nor has
-	 * one whose name service hangs. */
-	if ((!json && client_ask(cx->at, "Cluster", NULL, 5, &view, &e) < 0 && e.code != -ENOSYS &&
-	     e.reason != REASON_BUSY) ||
+	/* The view may be a second old, so the rows are asked for after it. A daemon whose name service hangs has none.
+	 */
+	if ((!json && client_ask(cx->at, "Cluster", NULL, 5, &view, &e) < 0 && e.reason != REASON_BUSY) ||
 	    client_ask(cx->at, "Nodes", NULL, 5, &reply, &e) < 0)
 		return cli_fail(&e);
 	if (json) {

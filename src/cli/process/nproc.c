@@ -23,8 +23,7 @@ json_t *nproc_ask(const char *at)
 
 	if (client_ask(at, "Processors", NULL, ASK_SECONDS, &reply, &e) == 0)
 		return reply;
-	(void)fprintf(stderr, "godwit: %s; only this machine's processors count\n",
-		      e.code == -ENOSYS ? "godwitd is too old to count the cluster's processors" : e.text);
+	(void)fprintf(stderr, "godwit: %s; only this machine's processors count\n", e.text);
 	here = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : (int)sysconf(_SC_NPROCESSORS_ONLN);
 	return json_pack("{s:i, s:i, s:[]}", "processors", here, "home", here, "nodes");
 }

@@ -106,7 +106,7 @@ void report_await(const char *at, pid_t pid, uint64_t since_us)
 
 	if (!json_object_get(event, "report")) {
 		(void)fprintf(stderr, "godwit: there is no report: %s\n",
-			      event ? "godwitd is too old for that, or was restarted meanwhile" : e.text);
+			      event ? "godwitd was restarted meanwhile" : e.text);
 		return;
 	}
 	(void)fprintf(stderr, "godwit: report of process %d\n", pid);

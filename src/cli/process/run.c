@@ -121,15 +121,6 @@ static int begin(struct cli *cx, pid_t lost)
 		(void)fprintf(stderr, "godwit: %s; the program runs here and stays here\n", e.text);
 	else if (json_object_get(reply, "warning"))
 		warn(reply);
-	else if (!json_object_get(reply, "mark") &&
-		 (json_object_get(params, "memory") || json_object_get(params, "cpus")))
-		(void)fputs("godwit: godwitd is too old for --memory and --queue; the program begins without them\n",
-			    stderr);
-	else if (!json_object_get(reply, "mark") &&
-		 (json_object_get(params, "checkpoints") || json_object_get(params, "repeat_output") ||
-		  json_object_get(params, "spill")))
-		(void)fputs("godwit: godwitd is too old for checkpoints and --spill; the program begins without them\n",
-			    stderr);
 	take_mark(reply);
 	return cli_exec(cx->argv);
 }
@@ -145,8 +136,5 @@ int verb_run(struct cli *cx)
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
-	if ((again >= 1 || cli_given(cx, "patience")) &&
-	    client_needs_newer(cx->at, again >= 1 ? "retry" : "patience", &e) < 0)
-		(void)fprintf(stderr, "godwit: %s; the program runs without that\n", e.text);
 	return again >= 1 || cli_given(cx, "report") ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
 }

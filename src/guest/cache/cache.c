@@ -33,7 +33,7 @@ int cache_serve(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r = answers_serve(a->cache->answers, g, req, &q);
 
-	if (r != CALL_PASSES || !q.asks || a->version < LINK_LOANS)
+	if (r != CALL_PASSES || !q.asks)
 		return r;
 	return attributes_serve(a->cache->names, a, req, &q);
 }

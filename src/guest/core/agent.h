@@ -24,7 +24,6 @@
 #include "image/sigframe.h"
 #include "link/link.h"
 #include "syscalls/syscalls.h"
-#include "wire/hello.h"
 #include "spins.h"
 
 /* The kernel notes what is written, Linux 6.7: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of linux/userfaultfd.h
@@ -86,7 +85,6 @@ struct agent {
 	struct link *link;
 	uint64_t link_heard_ns, link_heard_bytes;
 	struct spins spins;
-	enum link_version version;
 	bool relaxed; /* prompt_hurry() */
 	uint64_t seq; /* of the last CALL */
 	struct buf segments; /* of the call at hand */
@@ -94,7 +92,7 @@ struct agent {
 	uint8_t treat; /* enum process_treat, as LINK_PING says; godwitd here is told */
 
 	/* What handlers have noted for agent_step() */
-	uint16_t freeze; /* home waits for the image, or soon will: FREEZE, or one of its like; 0: it does not */
+	enum freeze_kind freeze; /* home waits for the image, or soon will; FREEZE_NONE: it does not */
 	bool home_asked; /* BRING_HOME was sent */
 	bool stops; /* a thread stands that is yet to be looked at: agent_note_stop() */
 	bool births; /* a birth or a mapping is over: who waits for its turn may be next */

@@ -86,7 +86,7 @@ static bool is_calm(const struct agent *a)
 
 int agent_tell_peak(struct agent *a)
 {
-	struct wire_guest_peak m = {.bytes = a->version >= LINK_LASTING ? agent_peak(a) : 0};
+	struct wire_guest_peak m = {.bytes = agent_peak(a)};
 
 	if (m.bytes <= a->heartbeat->peak_told)
 		return 0;

@@ -318,7 +318,7 @@ int stats_tell(struct agent *a)
 	cost_ns += (s->untimed.n - s->untimed.told) * s->untimed.trip_ns;
 	s->untimed.told = s->untimed.n;
 	count_direct(a);
-	if (a->version < LINK_LASTING || (!s->news && !cost_ns))
+	if (!s->news && !cost_ns)
 		return 0;
 	s->told_ns = s->cost_ns;
 	s->news = false;
@@ -328,7 +328,7 @@ int stats_tell(struct agent *a)
 int stats_tell_counts(struct agent *a)
 {
 	count_direct(a);
-	return a->version >= LINK_LASTING && a->served->news ? send_counts(a, 0) : 0;
+	return a->served->news ? send_counts(a, 0) : 0;
 }
 
 uint64_t stats_call_us(struct agent *a, uint64_t timed_us)

@@ -144,7 +144,6 @@ struct guest_thread {
 			     */
 	enum { STACK_UNKNOWN, STACK_TOLD, STACK_SET } stack_is; /* as its last handler began; by sigaltstack(2) since */
 	struct sigframe_stack stack; /* the alternate one, while STACK_TOLD */
-	unsigned starved; /* returns from handlers in a row at which the next handler began at once */
 	uint64_t makes_tid_address; /* set_tid_address(2) of the thread that it makes */
 	enum thread_phase phase;
 	enum hold_state hold;

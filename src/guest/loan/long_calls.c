@@ -77,7 +77,7 @@ int loans_serve_long(struct guest_thread *g, const struct seccomp_notif *req)
 	if (call_is(req) == SYSC_IS_RECEIVE && req->data.args[2] > LONG_LEAST &&
 	    !(req->data.args[3] & (MSG_WAITALL | MSG_TRUNC)))
 		return ask_for_less(g, *req);
-	if (!(t.reads || t.writes) || t.flags || a->version < LINK_LOANS)
+	if (!(t.reads || t.writes) || t.flags)
 		return 0;
 	if (a->loans->long_call)
 		return answer_later(g, CALL_NEEDS_TURN, req, 0);

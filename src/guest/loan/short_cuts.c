@@ -297,13 +297,14 @@ static void on_daemon(void *arg, int fd, uint32_t events)
 /* Both may be on this node, so who connects asks for no connection. */
 static bool ask_daemon(struct short_cut *x)
 {
-	const struct wire_helper_meet m = {x->dials ? 0 : x->link_id, wire_str(x->node)};
+	const struct wire_helper_again m = {
+	    .link_id = x->dials ? 0 : x->link_id, .node = wire_str(x->node), .short_cut = true};
 	_cleanup_(buf_release) struct buf b = {0};
 	char path[200];
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", x->a->run_dir);
 	x->daemon = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
-	if (x->daemon < 0 || wire_helper_meet_encode(&m, &b) < 0 ||
+	if (x->daemon < 0 || wire_helper_again_encode(&m, &b) < 0 ||
 	    sock_send_fd(x->daemon, buf_head(&b), b.len, -1) < 0)
 		return false;
 	x->watch = loop_add_fd(x->a->loop, x->daemon, EPOLLIN, on_daemon, x);

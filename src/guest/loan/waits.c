@@ -220,8 +220,7 @@ int waits_serve(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	bool begun = w->id == req->id;
 
-	if (a->maker || a->version < LINK_LOANS || g->reissue.place == REISSUE_AT_HOME ||
-	    (begun && w->stage != WAIT_IS_HERE) ||
+	if (a->maker || g->reissue.place == REISSUE_AT_HOME || (begun && w->stage != WAIT_IS_HERE) ||
 	    (!begun && a->loans->channels->empty_waits < EMPTY_WAITS && !channel_next(a, &(size_t){0})) ||
 	    !wait_list_read(a, (unsigned)req->data.nr, call_args(req), &list) || list.is.mask ||
 	    list.is.unit == SYSC_FIXED_TIMESPEC)

@@ -120,7 +120,7 @@ static struct twin *add_twin(struct agent *a, uint32_t file)
 /* The request for pages that follows takes it along. */
 static int ask_home(struct agent *a, uint32_t file, uint64_t addr)
 {
-	struct twin *t = a->version >= LINK_LASTING ? add_twin(a, file) : NULL;
+	struct twin *t = add_twin(a, file);
 
 	if (!t)
 		return 0;

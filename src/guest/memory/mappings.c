@@ -71,7 +71,7 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 
 		v->flags &= ~(uint32_t)VMA_MAYWRITE;
 		if (v->start >= a->b.head.vdso_start && v->end <= a->b.head.vdso_end) {
-			v->flags = VMA_VDSO | a->b.home_clears;
+			v->flags = VMA_VDSO;
 			v->file = 0;
 			v->offset = 0;
 		} else if (v->file && m->files[v->file - 1].dev == a->memfd_dev &&
@@ -183,7 +183,7 @@ int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 	_cleanup_(maps_release) struct image_maps ahead = a->mappings->ahead;
 	/* An image of FREEZE_HELD depends on which mappings are still watched, and nobody looks ahead for FREEZE.
 	 * Without tracking, it depends on which were writable for a moment. */
-	bool recent = a->track && (a->freeze == WIRE_FREEZE_ON || a->freeze == WIRE_FREEZE_KEPT);
+	bool recent = a->track && (a->freeze == FREEZE_POSTCOPY || a->freeze == FREEZE_PRECOPIED);
 
 	maps_init(&a->mappings->ahead);
 	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) || mappings_read(a, m) < 0 ||

@@ -140,8 +140,6 @@ static bool home_can_make(struct guest_thread *g)
 {
 	const struct access *x = &g->access;
 
-	if (g->a->version < LINK_LOANS && (x->op == ACCESS_STORE || x->bytes < sizeof(uint32_t)))
-		return false;
 	return x->addr == (uintptr_t)g->t.info.si_addr && x->addr % x->bytes == 0 &&
 	       (x->op == ACCESS_LOAD || !uses_robust_mutex(g));
 }

@@ -22,7 +22,7 @@
 #define PAUSE_LEAST_NS (50 * NSEC_PER_MSEC)
 
 static struct {
-	enum { LOOKS_NEVER, LOOKS_LATER, LOOKS_NOW } state;
+	enum { LOOKS_LATER, LOOKS_NOW } state;
 	uint64_t question; /* the last one of home */
 	uint64_t looked_ns;
 	uint64_t bytes; /* the size of all mappings before that look */

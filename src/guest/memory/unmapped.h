@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-void unmapped_begin(void); /* home takes UNMAPPED */
+void unmapped_begin(void); /* a link has begun */
 int unmapped_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* UNMAPPED_ASK */
 void unmapped_note_size(struct agent *a, uint64_t bytes); /* of all the guest's mappings */
 void unmapped_note_file(struct agent *a); /* the deputy has mapped one */

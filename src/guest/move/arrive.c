@@ -14,6 +14,8 @@
 #include "postcopy.h"
 #include "start.h"
 #include "guest/memory/dedup.h"
+#include "guest/memory/unmapped.h"
+#include "guest/task/barriers.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -23,21 +25,14 @@
 #include "base/cpu_numbers.h"
 #include "base/fault.h"
 #include "wire/direct.h"
-#include "wire/hello.h"
 #include "wire/reasons.h"
 #include "image/sparse.h"
 
 int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_link_hello m;
-	struct {
-		struct cpu_layout here;
-		struct agent_hello more;
-	} us = {.more = {.version = LINK_NEWEST, .cpus = {cpu_numbers_allowed(), cpu_numbers_have_cid()}}};
+	struct wire_link_welcome mine = {.cpus_end = cpu_numbers_allowed(), .has_cid = cpu_numbers_have_cid()};
 	char boot[DIRECT_BOOT + 1];
-	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL,
-				       .mig = a->mig,
-				       .xlayout = {(const void *)&us, sizeof(us.here) + sizeof(us.more)}};
 	int r = wire_link_hello_decode(&m, body, n);
 
 	if (r < 0 || m.protocol != WIRE_PROTOCOL || m.mig != a->mig || m.xlayout.len != sizeof(a->home_cpu))
@@ -48,14 +43,13 @@ int arrive_hello(struct agent *a, const uint8_t *body, size_t n)
 	if (fault_point(FAULT_GUEST_HELLO) < 0)
 		agent_end(a, 1, "fault point guest-hello");
 	a->state = a->family->born ? AGENT_READY : AGENT_RECEIVING;
-	cpu_layout_here(&us.here);
+	barriers_begin();
+	unmapped_begin();
 	if (direct_boot(boot) == 0)
-		memcpy(us.more.boot, boot, sizeof(us.more.boot));
+		mine.boot = wire_str(boot);
 	if (fault_point(FAULT_GUEST_BOOT) < 0)
-		us.more.boot[0] ^= 1;
-	if (fault_point(FAULT_GUEST_GUARDS) < 0)
-		mine.xlayout.len = 0;
-	r = wire_link_hello_encode(&mine, link_out(a->link));
+		boot[0] = boot[0] == '0' ? '1' : '0';
+	r = wire_link_welcome_encode(&mine, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }
 
@@ -132,7 +126,7 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 	agent_say_status(a);
 	if (r == 0 && fault_point(FAULT_GUEST_STARTED) < 0)
 		agent_end(a, 1, "fault point guest-started");
-	if (r == 0 && a->version >= LINK_LASTING)
+	if (r == 0)
 		r = agent_link_last(a);
 	if (r == 0)
 		r = wire_started_encode(&(struct wire_started){0}, link_out(a->link));

@@ -41,7 +41,6 @@ static int capture_threads(struct agent *a, struct err *e)
 		r = capture_thread(&g->t, g->image, e);
 		if (r < 0)
 			return r;
-		cpu_drop_spare_sets(g->image->xstate, &a->home_cpu); /* a home of an older version would refuse them */
 		r = registers_for_home(g, &g->image->regs);
 		if (r == 0)
 			r = binding_leaves(g);
@@ -94,18 +93,18 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		r = tracee_find_syscall(t, h->vdso_start, h->vdso_end);
 	if (r == 0)
 		r = tracee_syscall(t, &brk, SYS_brk, 0, 0, 0, 0, 0, 0);
-	if (r == 0 && (a->freeze == WIRE_FREEZE_SPILL || a->freeze == WIRE_FREEZE_SPILL_ALL)) {
-		r = spill_send_pages(a, &m, a->freeze == WIRE_FREEZE_SPILL_ALL);
+	if (r == 0 && (a->freeze == FREEZE_SPILL || a->freeze == FREEZE_SPILL_ALL)) {
+		r = spill_send_pages(a, &m, a->freeze == FREEZE_SPILL_ALL);
 	} else if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
 		sparse_mark(&m, t->pid, a->pagemap);
 		c.brought = a->track ? NULL : &a->b.brought;
 		c.unguarded = !mappings_may_be_guarded(a);
-		c.ahead = a->freeze == WIRE_FREEZE_KEPT ? &a->precopy : NULL;
+		c.ahead = a->freeze == FREEZE_PRECOPIED ? &a->precopy : NULL;
 		c.held = held ? &a->postcopy->missing : NULL;
 		if (proc_read_stat(t->pid, &st) == 0)
 			h->bytes = (uint64_t)st.rss_pages * IMAGE_PAGE;
-		c.postcopy = a->freeze == WIRE_FREEZE_ON && h->bytes >= CAPTURE_BIG_BYTES && !a->postcopy->spills;
+		c.postcopy = a->freeze == FREEZE_POSTCOPY && h->bytes >= CAPTURE_BIG_BYTES && !a->postcopy->spills;
 		r = send_image(a, &c, e);
 	}
 	if (r < 0 && e && !e->code)
@@ -126,7 +125,7 @@ void agent_give_image(struct agent *a)
 			  a->home_pid);
 	for (size_t i = 0; i < a->threads_n; i++)
 		registers_fetch_section(a->threads[i]);
-	held = a->freeze == WIRE_FREEZE_HELD && postcopy_hold(a);
+	held = a->freeze == FREEZE_HELD && postcopy_hold(a);
 	if (!held)
 		postcopy_finish(a);
 	r = cache_leave(a);
@@ -154,7 +153,7 @@ void agent_give_image(struct agent *a)
 	a->state = AGENT_FROZEN;
 }
 
-void agent_freeze(struct agent *a, uint16_t how)
+void agent_freeze(struct agent *a, enum freeze_kind how)
 {
 	a->freeze = how;
 	a->loans_news = true;

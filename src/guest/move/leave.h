@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-void agent_freeze(struct agent *a, uint16_t how); /* FREEZE, or one of its like */
+void agent_freeze(struct agent *a, enum freeze_kind how);
 void agent_give_image(struct agent *a); /* all threads stand, and home waits for it */
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The answers to FREEZE_SOON and PRECOPY need the flags of all mappings, which may take a tenth of a second to read.
+ * The answers to LAYOUT_ASK and PRECOPY need the flags of all mappings, which may take a tenth of a second to read.
  * Promise: the guest's calls are served meanwhile; home has the answer before that to its next order. Must not: stop
  * the guest.
  */

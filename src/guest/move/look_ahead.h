@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the agent does for a move while the guest still runs: FREEZE_SOON and PRECOPY. */
+/* What the agent does for a move while the guest still runs: LAYOUT_ASK and PRECOPY. */
 #ifndef GODWIT_GUEST_LOOK_AHEAD_H
 #define GODWIT_GUEST_LOOK_AHEAD_H
 

@@ -33,8 +33,6 @@
 #include "image/vdso.h"
 #include "wire/reasons.h"
 
-#define STARVED_MOST 50
-
 static struct sigframe_memory frame_memory(struct agent *a)
 {
 	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
@@ -116,20 +114,6 @@ bool signals_can_wait(const struct guest_thread *g)
 	return !s;
 }
 
-/* A home of version 0.1.0 does not notice a flood. Others do: check_flood() in home/signal/signals.c. */
-static int flee_flood(struct guest_thread *g, const struct seccomp_notif *req)
-{
-	int r;
-
-	if (g->starved < STARVED_MOST || g->a->version >= LINK_LASTING)
-		return 0;
-	g->starved = 0;
-	r = agent_bring_home(g->a, g, REASON_SIGNAL, 0, "signals leave it no time");
-	if (r == 0)
-		r = agent_take_back(g, req->id);
-	return r < 0 ? r : 1;
-}
-
 /* Home's kernel sets an alternate stack that arms itself again, or that a handler has changed, in the frame or not. */
 static bool sets_stack(const struct guest_thread *g, const struct sigframe_stack *frame)
 {
@@ -148,10 +132,8 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 	struct seccomp_notif ask = *req;
 	struct sigframe_stack stack;
 	uint64_t mask;
-	int r = flee_flood(g, req);
+	int r;
 
-	if (r != 0)
-		return r;
 	if (!g->returns)
 		g->returns = calloc(1, sizeof(*g->returns));
 	if (!g->returns)
@@ -246,7 +228,6 @@ int signals_begin(struct guest_thread *g)
 		memset(c->xstate, 0, sizeof(c->xstate));
 		memcpy(c->xstate, g->returns->xstate, g->returns->xstate_len);
 		code = 0;
-		g->starved = g->signals ? g->starved + 1 : 0;
 	}
 	g->settled = 0;
 	g->reissue.place = REISSUE_NONE;

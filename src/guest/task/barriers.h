@@ -6,7 +6,7 @@
 #include "guest/core/agent.h"
 
 void barriers_register(void); /* in the task that will be the guest */
-void barriers_begin(void); /* home takes the call */
+void barriers_begin(void); /* finds out whether this kernel can make one */
 int barriers_call(struct guest_thread *g,
 		  const struct seccomp_notif *req) _must_check_; /* any that the table forwards */
 /* Answers the thread's call, to which home has said `ret`. */

@@ -5,7 +5,7 @@
 
 #include "guest/core/threads.h"
 
-int cpu_hiding_told(const uint8_t *body, size_t n) _must_check_; /* HELPER_HIDE_CPU */
+int cpu_hiding_configure(struct wire_bytes features) _must_check_; /* as in HELPER_GUEST */
 int cpu_hiding_prepare(struct agent *a,
 		       struct err *e) _must_check_; /* while the guest is built, before its threads are */
 int cpu_hiding_stopped(struct guest_thread *g)

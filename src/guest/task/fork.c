@@ -73,7 +73,7 @@
 /* Home's kernel knows what becomes of the other cases: most fail. */
 static bool may_have_pidfd(struct agent *a, const struct guest_fork *f)
 {
-	return a->version >= LINK_LOANS && !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
+	return !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
 	       agent_mem_writable(a, f->pidfd_at, sizeof(f->pidfd));
 }
 
@@ -114,7 +114,7 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 	}
 	if ((f->flags & CLONE_PIDFD) && !may_have_pidfd(g->a, f))
 		return false;
-	return !(f->flags & ~(PARTED | LOANED | HERE | CLONE_PIDFD | (g->a->b.home_clears ? CLEARED : 0))) &&
+	return !(f->flags & ~(PARTED | LOANED | HERE | CLONE_PIDFD | CLEARED)) &&
 	       (!(f->flags & LOANED) || (f->flags & LOANED) == LOANED) && f->signal <= (unsigned)SIGRTMAX;
 }
 
@@ -141,7 +141,6 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	call.data.nr = SYS_clone;
 	memset(call.data.args, 0, sizeof(call.data.args));
 	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK | CLONE_PIDFD)) | f.signal;
-	call.data.args[1] = FORK_MAY_BE_YOUNG;
 	buf_clear(&a->segments);
 	r = agent_forward(g, &call);
 	g->fork = f;
@@ -175,6 +174,7 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	g->fork.young = false;
 	g->fork.pid = (pid_t)m.pid;
+	g->fork.pidfd = m.pidfd;
 	g->fork.mig = m.mig;
 	g->fork.link_id = m.link_id;
 	g->fork.psk_len = m.psk.len;
@@ -195,22 +195,8 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	g->fork.young = true;
 	g->fork.pid = (pid_t)m.pid;
+	g->fork.pidfd = m.pidfd;
 	g->fork.mask = m.mask;
-	return 0;
-}
-
-int fork_pidfd_told(struct agent *a, const uint8_t *body, size_t n)
-{
-	struct guest_thread *g;
-	struct wire_fork_pidfd m;
-	int r = wire_fork_pidfd_decode(&m, body, n);
-
-	if (r < 0)
-		return r;
-	g = thread_of_tid(a, m.tid);
-	if (!awaits_child(g, m.seq) || m.fd > INT32_MAX)
-		return -EPROTO;
-	g->fork.pidfd = (int)m.fd;
 	return 0;
 }
 

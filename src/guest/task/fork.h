@@ -32,7 +32,6 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n); /* FORKED */
 int fork_made(struct guest_thread *g, pid_t pid);
 void fork_cancel(struct agent *a, int64_t pid); /* a young one has ended at home, whose birth here may still be due */
 int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
-int fork_pidfd_told(struct agent *a, const uint8_t *body, size_t n); /* FORK_PIDFD */
 /* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
 int fork_give_agent(struct guest_young *y, const struct regs *regs);
 

@@ -379,7 +379,7 @@ int preexec_gone(struct agent *a, const uint8_t *body, size_t n)
 	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* nobody waits for that: preexec_stops() */
-	c->phase = CALL_NONE; /* if it was killed at home first, an older shepherd may yet give this call back */
+	c->phase = CALL_NONE; /* if it was killed at home first, no REPLY is awaited any more */
 	return answer_error(answer_by_kernel(y->a, c->id));
 }
 

@@ -201,7 +201,7 @@ static int prepare_deputies(struct shepherd *s, struct err *e)
 static int take_image(struct shepherd *s, struct err *e)
 {
 	struct checkpoints *c = s->checkpoints;
-	int r = shepherd_stop_guest(s, WIRE_FREEZE, e);
+	int r = shepherd_stop_guest(s, FREEZE_WHOLE, e);
 
 	if (r < 0)
 		return r;

@@ -56,7 +56,7 @@ static int freeze_guest(struct shepherd *s, struct err *e)
 	int r = spill_all(s, e);
 
 	if (r == 0)
-		r = shepherd_stop_guest(s, WIRE_FREEZE, e);
+		r = shepherd_stop_guest(s, FREEZE_WHOLE, e);
 	if (r < 0)
 		return r;
 	r = image_file_receive(s, c->next, e);

@@ -80,8 +80,7 @@ void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot)
 /* Both ends wait for the same time. */
 uint64_t heartbeat_patience_ns(const struct shepherd *s)
 {
-	return s->heartbeat->patience && s->version >= LINK_LASTING ? s->heartbeat->patience * NSEC_PER_SEC
-								    : LINK_PATIENCE_NS;
+	return s->heartbeat->patience ? s->heartbeat->patience * NSEC_PER_SEC : LINK_PATIENCE_NS;
 }
 
 uint64_t heartbeat_wait_ns(const struct shepherd *s)
@@ -91,11 +90,11 @@ uint64_t heartbeat_wait_ns(const struct shepherd *s)
 	return undo_holds(s) ? rollback_wait_ns(patience_ns, s->undo->taken_ns, s->heard_ns) : patience_ns;
 }
 
-int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version)
+int heartbeat_say_patience(struct shepherd *s, struct link *to)
 {
 	struct wire_link_patience m = {.seconds = s->heartbeat->patience};
 
-	if (!s->heartbeat->patience || version < LINK_LASTING)
+	if (!s->heartbeat->patience)
 		return 0;
 	link_be_patient(to, m.seconds * NSEC_PER_SEC);
 	return wire_link_patience_encode(&m, link_out(to));
@@ -410,26 +409,10 @@ void heartbeat_begin(struct shepherd *s)
 	send_ping(s);
 }
 
-int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n)
+int heartbeat_configure(struct shepherd *s, const struct wire_helper_settings *m)
 {
-	struct wire_helper_treat m;
-	int r = wire_helper_treat_decode(&m, body, n);
-
-	if (r < 0)
-		return r;
-	s->heartbeat->treat = m.treat;
+	s->heartbeat->treat = m->treat;
+	s->heartbeat->patience = m->patience;
 	heartbeat_soon(s);
-	return 0;
-}
-
-int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n)
-{
-	struct wire_helper_patience m;
-	int r = wire_helper_patience_decode(&m, body, n);
-
-	if (r < 0)
-		return r;
-	s->heartbeat->patience = m.seconds;
-	heartbeat_soon(s);
-	return s->link ? heartbeat_say_patience(s, s->link, s->version) : 0;
+	return s->link ? heartbeat_say_patience(s, s->link) : 0;
 }

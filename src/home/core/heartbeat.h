@@ -13,10 +13,9 @@ uint64_t heartbeat_at_once(struct shepherd *s); /* the next LINK_PING is due now
 void heartbeat_end(struct shepherd *s); /* it has no host any more */
 void heartbeat_forget(struct shepherd *s); /* in a child that has a loop of its own */
 int heartbeat_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LINK_PONG */
-int heartbeat_set_treat(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_TREAT */
-int heartbeat_set_patience(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PATIENCE */
-/* With the next message, if that host knows of it. -errno */
-int heartbeat_say_patience(struct shepherd *s, struct link *to, enum link_version version);
+int heartbeat_configure(struct shepherd *s, const struct wire_helper_settings *m) _must_check_;
+/* LINK_PATIENCE goes with the next message. -errno */
+int heartbeat_say_patience(struct shepherd *s, struct link *to);
 /* We wait for the host outside of the loop, which is no standstill of ours. */
 void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
 void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns); /* in such a wait for a message */

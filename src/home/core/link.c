@@ -136,7 +136,7 @@ void shepherd_watch_link(struct shepherd *s)
 
 	s->heard_ns = clock_mono_ns();
 	watch_socket(s);
-	if (s->version >= LINK_LASTING && link_last(s->link, &way, &e) < 0)
+	if (link_last(s->link, &way, &e) < 0)
 		deputy_lost(s, e.text);
 	if (stats_tell_host(s) < 0)
 		deputy_lost(s, "out of memory");

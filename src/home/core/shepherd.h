@@ -26,7 +26,6 @@
 #include "image/sigframe.h"
 #include "link/link.h"
 #include "syscalls/syscalls.h"
-#include "wire/hello.h"
 
 /* Decides what the host may send: messages.c
  *
@@ -77,7 +76,6 @@ struct shepherd {
 	bool address_in_doubt; /* the link has needed another connection, which the host may have opened */
 	uint16_t port;
 	struct link *link; /* to the present host, NULL at home */
-	enum link_version version; /* of that link, also while the guest moves on to another */
 	struct loop_watch *link_watch;
 	uint64_t heard_ns;
 	bool relaxed; /* prompt_hurry() */

@@ -388,18 +388,14 @@ int direct_offer(struct deputy *d, int64_t ret)
 
 /* ---- getting them back ----------------------------------------------------------------------------------------- */
 
-int loans_allow_direct(struct shepherd *s, const uint8_t *body, size_t n)
+int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose)
 {
 	struct direct *all = s->loans->direct;
-	struct wire_helper_direct m;
-	int r = wire_helper_direct_decode(&m, body, n);
-	bool same;
+	bool same = all->allowed == allowed && wire_str_equal(loose, all->loose);
+	int r;
 
-	if (r < 0)
-		return r;
-	same = all->allowed == !!m.allowed && wire_str_equal(m.loose, all->loose);
-	all->allowed = m.allowed;
-	(void)!wire_str_copy(all->loose, sizeof(all->loose), m.loose);
+	all->allowed = allowed;
+	(void)!wire_str_copy(all->loose, sizeof(all->loose), loose);
 	if (same || !loan_count(&s->loans->table, LOANS_DIRECT))
 		return 0;
 	r = loans_recall(s, LOANS_DIRECT);

@@ -40,7 +40,7 @@ bool loans_are_allowed(struct shepherd *s)
 {
 	if (s->loans->able == FILES_UNKNOWN)
 		s->loans->able = leases_suffice() ? FILES_ABLE : FILES_UNABLE;
-	return s->version >= LINK_LOANS && !s->shares && !s->loans->kept && s->loans->able == FILES_ABLE;
+	return !s->shares && !s->loans->kept && s->loans->able == FILES_ABLE;
 }
 
 void lent_give_up(struct shepherd_file *f)

@@ -14,8 +14,8 @@ void loans_forget(struct shepherd *s); /* closes our copies: at the end, and in 
 /* The agent at the other end of this link runs on that kernel; NULL: it is to get no direct files. */
 void loans_hello(struct shepherd *s, const struct link *link, const char *boot);
 int loans_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
-int loans_allow_direct(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_DIRECT */
-bool loans_are_allowed(struct shepherd *s); /* by that, by this machine and by the link; so are cached answers */
+int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose) _must_check_; /* [files] direct */
+bool loans_are_allowed(struct shepherd *s); /* by that and by this machine; so are cached answers */
 
 int loans_note_call(struct deputy *d) _must_check_; /* it has just come */
 bool loans_need_stop(const struct shepherd *s); /* the next call is to be injected */

@@ -93,7 +93,7 @@ static int digest_mapped(struct shepherd *s, int fd, const char *path, const str
 
 	if (r != -EFBIG)
 		return r;
-	r = s->version < LINK_LASTING ? 0 : wire_twin_soon_encode(&m, link_out(s->link));
+	r = wire_twin_soon_encode(&m, link_out(s->link));
 	if (r == 0)
 		r = shepherd_send(s);
 	return r < 0 ? r : twin_digest(s->twins->table, fd, st, TWIN_MAPPED_MOST, ret);
@@ -131,7 +131,7 @@ static int announce_file(struct shepherd *s, const struct image_vma *v, struct l
 int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret)
 {
 	struct twins *t = s->twins;
-	size_t tries = s->version >= LINK_LASTING && t->table >= 0 ? ANNOUNCED_MOST : 0;
+	size_t tries = t->table >= 0 ? ANNOUNCED_MOST : 0;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && tries && i < s->maps.n; i++) {

@@ -232,17 +232,12 @@ int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n)
 	return resume_call(s, m.question);
 }
 
-static bool can_ask(const struct shepherd *s)
-{
-	return s->version >= LINK_LOANS && may_drop(s);
-}
-
 int unmapped_ask_for_call(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	int r;
 
-	if (d->call.question || !can_ask(s))
+	if (d->call.question || !may_drop(s))
 		return call_take_home(d, REASON_CALL_HOME);
 	r = deputy_stop(d);
 	if (r == 0)
@@ -267,9 +262,9 @@ void unmapped_ask_for_lease(struct shepherd *s)
 
 	if (!leases_any_broken(s))
 		return;
-	if (can_ask(s) && !u->writer)
+	if (may_drop(s) && !u->writer)
 		u->writer = loop_add_timer(s->loop, clock_mono_ns() + WRITER_NS, on_writer_late, s);
-	if (can_ask(s) && u->writer && ask_host(s) == 0)
+	if (may_drop(s) && u->writer && ask_host(s) == 0)
 		u->writers_question = u->question;
 	else
 		end_writers_wait(s);

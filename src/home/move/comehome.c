@@ -377,9 +377,9 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 	if (!mappings_are_known(s)) /* better now than in the freeze */
 		(void)mappings_now(s, NULL);
 	if (shepherd_freeze_guest(s,
-				  s->postcopy->held  ? WIRE_FREEZE_HELD
-				  : s->precopy->kept ? WIRE_FREEZE_KEPT
-						     : WIRE_FREEZE,
+				  s->postcopy->held  ? FREEZE_HELD
+				  : s->precopy->kept ? FREEZE_PRECOPIED
+						     : FREEZE_WHOLE,
 				  &e) < 0) {
 		log_warn("process %d stays on %s: %s", s->pid, s->host, e.text);
 		if (s->postcopy->held)

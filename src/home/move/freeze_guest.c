@@ -88,7 +88,7 @@ void shepherd_thaw_guest(struct shepherd *s)
 	(void)!shepherd_send(s);
 }
 
-int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
+int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e)
 {
 	int r;
 
@@ -99,7 +99,7 @@ int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e)
 	prompt_hurry(&s->relaxed, true);
 	postcopy_settle(s);
 	s->frozen_ns = clock_mono_ns();
-	r = wire_pass_on(&(struct wire_header){.type = (uint16_t)how}, NULL, link_out(s->link));
+	r = wire_freeze_encode(&(struct wire_freeze){.how = (uint8_t)how}, link_out(s->link));
 	if (r < 0)
 		return err_set(e, r, "out of memory");
 	(void)!shepherd_send(s);

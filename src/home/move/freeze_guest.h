@@ -5,8 +5,8 @@
 
 #include "home/core/shepherd.h"
 
-/* FREEZE or one of its like, and all that comes before the image: settles the call, serves what is still on its way. */
-int shepherd_freeze_guest(struct shepherd *s, enum wire_type how, struct err *e) _must_check_;
+/* Sends FREEZE, and does all that comes before the image: settles the call, serves what is still on its way. */
+int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e) _must_check_;
 void shepherd_thaw_guest(struct shepherd *s); /* RESUME; the deputies must become idle afterwards */
 
 #endif

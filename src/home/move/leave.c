@@ -21,7 +21,6 @@
 #include "home/core/link.h"
 #include "home/memory/mappings.h"
 #include "home/orders.h"
-#include "home/core/mailbox.h"
 #include "per_cpu.h"
 #include "postcopy.h"
 #include "spill.h"
@@ -55,7 +54,6 @@
 #include "image/shared_vm.h"
 #include "image/sparse.h"
 #include "wire/direct.h"
-#include "wire/hello.h"
 #include "wire/reasons.h"
 
 #define CONNECT_NS (5 * NSEC_PER_SEC)
@@ -93,84 +91,23 @@ static int send_preamble(int fd, uint64_t id, struct err *e)
 	return 0;
 }
 
-/* The deputy's mailbox is shared memory, but not the process's. */
-static bool has_mapping(const struct shepherd *s, uint32_t flag)
+static int host_may_have(struct shepherd *s, struct err *e)
 {
-	for (size_t i = 0; i < s->maps.n; i++) {
-		if ((s->maps.v[i].flags & flag) && s->maps.v[i].start - MAILBOX_AT >= mailbox_size(s))
-			return true;
-	}
-	return false;
-}
-
-/* Version 0.1.0 would map guarded pages as ones that nobody may touch, but lose the process when a thread begins with a
- * guard; and it would take the marks of locked and of shared memory for a fault of the image. Its LINK_HELLO has no
- * xlayout. */
-static const char *unknown_to_host(const struct shepherd *s, enum link_version version)
-{
-	if (version < LINK_LOANS && !shared_objects_are_semaphores(s))
-		return "has shared memory";
-	if (version >= LINK_LASTING)
-		return NULL;
-	if (has_mapping(s, VMA_AT_HOME))
-		return "has a named semaphore";
-	if (s->guarded)
-		return GUARDS_WORDS;
-	if (has_mapping(s, VMA_LOCKED))
-		return "has locked memory";
-	return has_mapping(s, VMA_NAMELESS) ? "has shared memory" : NULL;
-}
-
-int shepherd_refuse_version(const struct shepherd *s, const char *what, struct err *e)
-{
-	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
-			  "process %d %s, which the version of Godwit there does not know", s->pid, what);
-}
-
-static int host_may_have(struct shepherd *s, enum link_version version, struct err *e)
-{
-	const char *what = unknown_to_host(s, version);
-
 	/* A child that was made there has only what its maker has. */
-	if (s->threads_n && s->threads[0]->unborn)
-		return 0;
-	return what ? shepherd_refuse_version(s, what, e) : per_cpu_check(s, e);
+	return s->threads_n && s->threads[0]->unborn ? 0 : per_cpu_check(s, e);
 }
 
-/* What the agent has left out is 0 in *ret. */
-static enum link_version read_hello(const struct wire_link_hello *m, struct agent_hello *ret)
-{
-	*ret = (struct agent_hello){0};
-	if (m->xlayout.len > sizeof(struct cpu_layout))
-		memcpy(ret, m->xlayout.data + sizeof(struct cpu_layout),
-		       MIN(m->xlayout.len - sizeof(struct cpu_layout), sizeof(*ret)));
-	if (!m->xlayout.len)
-		return LINK_PLAIN;
-	return ret->of_0_1_1 ? LINK_LASTING : MIN(MAX(ret->version, LINK_LASTING), LINK_NEWEST);
-}
-
-static int say_version(struct link *link, enum link_version version)
-{
-	int r = version >= LINK_LASTING ? wire_link_lasts_encode(&(struct wire_link_lasts){0}, link_out(link)) : 0;
-
-	if (r < 0 || version < LINK_LOANS)
-		return r;
-	return wire_link_version_encode(&(struct wire_link_version){version}, link_out(link));
-}
-
-static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, enum link_version *ret, struct err *e)
+static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, struct err *e)
 {
 	struct cpu_layout here;
 	struct wire_link_hello mine = {.protocol = WIRE_PROTOCOL, .mig = mig, .xlayout = {(void *)&here, sizeof(here)}};
-	struct wire_link_hello theirs;
-	struct agent_hello agent;
+	struct wire_link_welcome theirs;
 	uint64_t deadline = answer_deadline(s);
 	struct wire_header h;
 	const uint8_t *body;
 	int r;
 
 	cpu_layout_here(&here);
-	shepherd_clocks(&mine.home_mono_ns, &mine.home_real_ns, &mine.home_boot_ns);
 	r = wire_link_hello_encode(&mine, link_out(link));
 	if (r == 0)
 		r = link_flush_wait(link, deadline, e);
@@ -178,21 +115,16 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, e
 		r = shepherd_recv(link, &h, &body, deadline, e);
 	if (r < 0)
 		return r;
-	if (h.type != WIRE_LINK_HELLO || wire_link_hello_decode(&theirs, body, h.length) < 0)
+	if (h.type != WIRE_LINK_WELCOME || wire_link_welcome_decode(&theirs, body, h.length) < 0)
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "the agent answers with something unexpected");
-	if (theirs.protocol != WIRE_PROTOCOL)
-		return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT, "the agent speaks protocol %u, we speak %u",
-				  theirs.protocol, WIRE_PROTOCOL);
-	*ret = read_hello(&theirs, &agent);
-	per_cpu_hello(s, agent.cpus);
-	loans_hello(s, link, *ret >= LINK_LOANS && agent.boot[0] ? agent.boot : NULL);
-	if (heartbeat_say_patience(s, link, *ret) < 0 || say_version(link, *ret) < 0)
+	per_cpu_hello(s, &theirs);
+	loans_hello(s, link, theirs.boot.len == DIRECT_BOOT ? (const char *)theirs.boot.data : nullptr);
+	if (heartbeat_say_patience(s, link) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
-	return host_may_have(s, *ret, e);
+	return host_may_have(s, e);
 }
 
-int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		       enum link_version *ret_version, struct err *e)
+int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
 {
 	uint64_t deadline = answer_deadline(s);
 	_cleanup_link_ struct link *link = NULL;
@@ -220,7 +152,7 @@ int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order,
 	link_be_patient(link, LINK_PATIENCE_NS);
 	r = link_handshake_wait(link, deadline, e);
 	if (r == 0)
-		r = exchange_hello(s, link, order->mig, ret_version, e);
+		r = exchange_hello(s, link, order->mig, e);
 	if (r < 0)
 		return r;
 	*ret = take_ptr(link);
@@ -393,7 +325,7 @@ static int announce_memory(struct shepherd *s, struct link *link, struct err *e)
 	tracee_release(&t);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, s->version, e);
+		r = host_may_have(s, e);
 	if (r == 0)
 		r = link_flush_wait(link, clock_mono_ns() + MOVE_NS, e);
 	return r < 0 ? r : await_built(link, WIRE_IMAGE_AHEAD_DONE, e);
@@ -424,7 +356,7 @@ static int send_process(struct shepherd *s, struct link *link, struct err *e)
 	free(threads.v);
 	s->guarded = c.guarded;
 	if (r == 0)
-		r = host_may_have(s, s->version, e);
+		r = host_may_have(s, e);
 	s->move_bytes = c.bytes;
 	if (r == 0 && c.left) {
 		s->move_bytes = s->rss = s->facts.dirty_bytes;
@@ -556,7 +488,7 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 	s->guarded = false;
 	r = take_shared_files(s, e);
 	if (r == 0)
-		r = shepherd_open_link(s, order, &link, &s->version, e);
+		r = shepherd_open_link(s, order, &link, e);
 	if (r == 0 && fault_point(FAULT_SHEP_CONNECTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-connected");
 	if (r == 0)
@@ -599,7 +531,6 @@ int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *
 {
 	int r = take_shared_files(s, e);
 
-	s->version = LINK_NEWEST;
 	s->postcopy->wanted = false;
 	if (r == 0)
 		r = refuse_if_watched(s, e);

@@ -11,10 +11,7 @@ int shepherd_may_leave(struct shepherd *s, bool dry_run, struct err *e) _must_ch
 /* After that: as shepherd_leave_home(), into a link of link_new_file(), which it takes on success. */
 int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *e) _must_check_;
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		       enum link_version *ret_version, struct err *e) _must_check_;
-/* The host is too old for what the process has. what: as "has locked memory". Returns the error. */
-int shepherd_refuse_version(const struct shepherd *s, const char *what, struct err *e);
-#define GUARDS_WORDS "guards pages by MADV_GUARD_INSTALL"
+		       struct err *e) _must_check_;
 /* An answer of the agent that builds: 0 if it is the one that is wanted. It may be IMAGE_FAIL instead. */
 int shepherd_judge_built(const struct wire_header *h, const uint8_t *body, unsigned wanted, struct err *e) _must_check_;
 /* Waits for IMAGE_READY, sends GO on the link, and waits for STARTED; the second without the first. */

@@ -4,10 +4,10 @@
  * Promise: the guest's calls are served meanwhile, and a host that fails here costs it nothing. Must not: wait for
  * either host, once the link stands.
  *
- *           FREEZE_SOON                  IMAGE_AHEAD_DONE, an error, or the deadline
+ *           LAYOUT_ASK                   IMAGE_AHEAD_DONE, an error, or the deadline
  *   NONE ---------------> LAYS_OUT ---------------------------------------------------> DONE ---> NONE
  *
- * The present host answers FREEZE_SOON in any case, also if the move is given up meanwhile.
+ * The present host answers LAYOUT_ASK in any case, also if the move is given up meanwhile.
  */
 #include "next_host.h"
 #include "spill.h"
@@ -29,7 +29,6 @@ struct next_host {
 	enum { ANSWER_NONE, ANSWER_AWAITED, ANSWER_COMES } answer; /* of the present host */
 	uint64_t mig;
 	struct link *link;
-	enum link_version version;
 	struct loop_watch *watch, *late;
 	struct err error;
 };
@@ -150,7 +149,7 @@ static int begin_layout(struct shepherd *s, struct err *e)
 
 	n->watch = loop_add_fd(s->loop, link_fd(n->link), EPOLLIN, on_link, n);
 	n->late = loop_add_timer(s->loop, clock_mono_ns() + LAYOUT_NS, on_late, n);
-	if (!n->watch || !n->late || wire_freeze_soon_encode(&(struct wire_freeze_soon){0}, link_out(s->link)) < 0) {
+	if (!n->watch || !n->late || wire_layout_ask_encode(&(struct wire_layout_ask){0}, link_out(s->link)) < 0) {
 		next_host_drop(s);
 		return err_set(e, -ENOMEM, "out of memory");
 	}
@@ -161,7 +160,7 @@ static int begin_layout(struct shepherd *s, struct err *e)
 	return 1;
 }
 
-static int take_link(struct shepherd *s, struct link **ret, enum link_version *ret_version, struct err *e)
+static int take_link(struct shepherd *s, struct link **ret, struct err *e)
 {
 	struct next_host *n = s->next_host;
 	int r = n->error.code;
@@ -170,28 +169,24 @@ static int take_link(struct shepherd *s, struct link **ret, enum link_version *r
 		*e = n->error;
 	else if (fault_point(FAULT_SHEP_LAID_OUT) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-laid-out");
-	if (r == 0) {
-		*ret_version = n->version;
+	if (r == 0)
 		*ret = take_ptr(n->link);
-	}
 	next_host_drop(s);
 	return r;
 }
 
-int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		   enum link_version *ret_version, struct err *e)
+int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
 {
 	struct next_host *n = s->next_host;
 	int r;
 
 	if (n->state == NEXT_DONE)
-		return take_link(s, ret, ret_version, e);
-	r = shepherd_open_link(s, order, &n->link, &n->version, e);
+		return take_link(s, ret, e);
+	r = shepherd_open_link(s, order, &n->link, e);
 	if (r < 0)
 		return r;
 	n->mig = order->mig;
-	/* A guest that runs on may come by something that version 0.1.0 cannot have. */
-	if (s->version < LINK_LASTING || n->version < LINK_LASTING || shepherd_on_disk(s) || spill_is_on(s))
-		return take_link(s, ret, ret_version, e);
+	if (shepherd_on_disk(s) || spill_is_on(s))
+		return take_link(s, ret, e);
 	return begin_layout(s, e);
 }

@@ -25,7 +25,6 @@
 #include "base/cpu_numbers.h"
 #include "base/file.h"
 #include "image/elf_file.h"
-#include "wire/hello.h"
 #include "wire/reasons.h"
 
 #define SECTION "__rseq_cs"
@@ -44,16 +43,16 @@ struct per_cpu *per_cpu_new(void)
 	return calloc(1, sizeof(struct per_cpu));
 }
 
-void per_cpu_hello(struct shepherd *s, struct link_cpus host)
+void per_cpu_hello(struct shepherd *s, const struct wire_link_welcome *host)
 {
 	struct per_cpu *c = s->per_cpu;
 
 	c->latest = NUMBERS_FIT;
-	if (!host.end) /* it has not said */
+	if (!host->cpus_end) /* the host cannot tell */
 		return;
-	if (host.end > cpu_numbers_possible())
+	if (host->cpus_end > cpu_numbers_possible())
 		c->latest = NUMBERS_HIGHER;
-	else if (!host.has_cid && cpu_numbers_have_cid())
+	else if (!host->has_cid && cpu_numbers_have_cid())
 		c->latest = NUMBERS_LACK_CID;
 	c->ever_unfit |= c->latest != NUMBERS_FIT;
 }

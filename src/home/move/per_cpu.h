@@ -6,7 +6,7 @@
 #include "home/core/shepherd.h"
 
 struct per_cpu *per_cpu_new(void);
-void per_cpu_hello(struct shepherd *s, struct link_cpus host); /* as in its LINK_HELLO */
+void per_cpu_hello(struct shepherd *s, const struct wire_link_welcome *host);
 /* May what the process has mapped run on that host? A shepherd looks at a harmless file only once. */
 int per_cpu_check(struct shepherd *s, struct err *e) _must_check_;
 bool per_cpu_forbid(const struct shepherd *s, const char *path); /* the guest may not execute that file */

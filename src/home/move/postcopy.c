@@ -272,7 +272,7 @@ bool postcopy_hold(struct shepherd *s)
 	const struct image_maps *own;
 	bool holds;
 
-	if (!s->postcopy->kept || s->postcopy->changed || s->guarded || s->version < LINK_LASTING)
+	if (!s->postcopy->kept || s->postcopy->changed || s->guarded)
 		return false;
 	maps_release(&s->precopy->room);
 	own = mappings_now(s, NULL);

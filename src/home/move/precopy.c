@@ -124,12 +124,12 @@ static int replace_mapping(struct shepherd *s, struct deputy *d, struct builder 
 	return precopy_room_make(b, v, e);
 }
 
-/* The host may have listed its memory before it had the REPLY. Unless it is of 0.1.0, it sends nothing ahead there. */
+/* The host may have listed its memory before it had the REPLY. It sends nothing ahead there. */
 int precopy_mapped(struct shepherd *s, const struct image_vma *v)
 {
 	bool early = s->precopy->state == PRECOPY_ASKED || s->precopy->state == PRECOPY_WAITS;
 
-	return early && s->version >= LINK_LASTING ? maps_replace(&s->precopy->files, v) : 0;
+	return early ? maps_replace(&s->precopy->files, v) : 0;
 }
 
 /* The host's list, without the places of those files. */

@@ -30,7 +30,6 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
-#include "image/guards.h"
 #include "wire/reasons.h"
 
 #define STALL_NS (30 * NSEC_PER_SEC)
@@ -62,7 +61,7 @@ void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */
-static int relay_image(struct shepherd *s, struct link *to, enum link_version version, bool *ret_left, struct err *e)
+static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, struct err *e)
 {
 	struct capture c = {.t = main_tracee(s), .maps = &s->maps};
 	struct wire_header h;
@@ -73,10 +72,6 @@ static int relay_image(struct shepherd *s, struct link *to, enum link_version ve
 		shepherd_next_part(s, &h, &body);
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
-		/* The guest may have made them on its present host. */
-		if (result == 0 && version < LINK_LASTING && h.type == WIRE_IMAGE_VMAS &&
-		    guards_in_message(body, h.length))
-			result = shepherd_refuse_version(s, GUARDS_WORDS, e);
 		/* Only home has the true vdso. */
 		if (result == 0 && h.type == WIRE_IMAGE_END)
 			result = capture_send_range(&c, s->maps.vdso_start, s->maps.vdso_end, to, e);
@@ -139,13 +134,13 @@ bool shepherd_may_stop_guest(const struct shepherd *s)
 	       !is_in_call(s);
 }
 
-int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e)
+int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e)
 {
 	hand_over_signals(s);
 	return shepherd_freeze_guest(s, how, e);
 }
 
-static int stop_for_host(struct shepherd *s, enum wire_type how, struct err *e)
+static int stop_for_host(struct shepherd *s, enum freeze_kind how, struct err *e)
 {
 	int r = shepherd_stop_guest(s, how, e);
 
@@ -185,10 +180,10 @@ void shepherd_resume_guest(struct shepherd *s)
 	resume_deputies(s);
 }
 
-/* Every agent takes RESUME after an image, and FREEZE_ON asks for the smallest. */
+/* The agent takes RESUME only after an image, and FREEZE_POSTCOPY asks for the smallest. */
 int shepherd_let_stay(struct shepherd *s, struct err *e)
 {
-	int r = stop_for_host(s, WIRE_FREEZE_ON, e);
+	int r = stop_for_host(s, FREEZE_POSTCOPY, e);
 
 	if (r < 0)
 		return r;
@@ -198,13 +193,12 @@ int shepherd_let_stay(struct shepherd *s, struct err *e)
 }
 
 /* left: the first host has kept memory. */
-static void change_host(struct shepherd *s, struct link *to, enum link_version version, bool left)
+static void change_host(struct shepherd *s, struct link *to, bool left)
 {
 	struct link *from = s->link;
 
 	loop_remove(s->link_watch);
 	s->link = to;
-	s->version = version;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		s->threads[i]->signals_given = s->threads[i]->signals_answered = 0;
 		s->threads[i]->nice_told = -1;
@@ -221,20 +215,18 @@ static void change_host(struct shepherd *s, struct link *to, enum link_version v
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
 	_cleanup_link_ struct link *to = NULL;
-	enum link_version version;
 	bool left = false;
-	int r = next_host_link(s, order, &to, &version, e);
+	int r = next_host_link(s, order, &to, e);
 
 	if (r != 0)
 		return r;
-	r = spill_is_on(s) && version < LINK_LOANS ? shepherd_refuse_version(s, "has spilled pages", e)
-						   : spill_all(s, e);
+	r = spill_all(s, e);
 	if (r == 0)
-		r = stop_for_host(s, spill_forbids_postcopy(s) ? WIRE_FREEZE : WIRE_FREEZE_ON, e);
+		r = stop_for_host(s, spill_forbids_postcopy(s) ? FREEZE_WHOLE : FREEZE_POSTCOPY, e);
 	if (r < 0)
 		return r;
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */
-	r = relay_image(s, to, version, &left, e);
+	r = relay_image(s, to, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
 	if (r < 0) {
@@ -242,7 +234,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		return r;
 	}
 	end_move(s);
-	change_host(s, take_ptr(to), version, left);
+	change_host(s, take_ptr(to), left);
 	shepherd_note_host(s, order);
 	maxrss_moved_on(s);
 	if (jobctl_tell_again(s) < 0)

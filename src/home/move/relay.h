@@ -9,7 +9,7 @@
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
 bool shepherd_may_stop_guest(const struct shepherd *s); /* nothing else is under way */
 /* For an image that is not to come home. After an error the guest goes on. */
-int shepherd_stop_guest(struct shepherd *s, enum wire_type how, struct err *e) _must_check_;
+int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e) _must_check_;
 void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body); /* of that image */
 /* One that a deputy has met meanwhile would bring the process home. */
 void shepherd_put_signals_back(struct shepherd *s);

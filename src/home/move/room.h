@@ -8,7 +8,7 @@
 /* Only room.c writes it. */
 struct room {
 	enum { ROOM_CALM, ROOM_MEASURES, ROOM_ASKED, ROOM_ELSEWHERE } state;
-	bool judged; /* godwitd answers the question; an older one does not know it */
+	bool judged; /* godwitd has sent HELPER_ROOM, and is still there */
 	bool none; /* was its last word, which outlasts it */
 	unsigned evicted; /* the reason of a host that holds the guest until it is frozen; 0: it does not */
 	bool called; /* somebody here has sent SIGTERM */

@@ -96,7 +96,7 @@ int spill_give(struct shepherd *s, const struct wire_postcopy_request *m)
 
 bool spill_is_wanted(struct shepherd *s)
 {
-	s->spill->due = (spill_is_on(s) || (s->options & RUN_SPILL)) && s->version >= LINK_LOANS && !s->shares;
+	s->spill->due = (spill_is_on(s) || (s->options & RUN_SPILL)) && !s->shares;
 	return s->spill->due;
 }
 
@@ -147,7 +147,7 @@ static int receive_pages(struct shepherd *s, uint64_t *ret_bytes, struct err *e)
 		     : 0;
 }
 
-static int take_round(struct shepherd *s, enum wire_type how, uint64_t *ret_bytes, struct err *e)
+static int take_round(struct shepherd *s, enum freeze_kind how, uint64_t *ret_bytes, struct err *e)
 {
 	int r = spill_is_on(s) ? 0 : open_store(s, e);
 
@@ -173,7 +173,7 @@ void spill_round(struct shepherd *s)
 	struct err e = {0};
 	uint64_t bytes = 0;
 
-	if (take_round(s, WIRE_FREEZE_SPILL, &bytes, &e) == 0 && bytes)
+	if (take_round(s, FREEZE_SPILL, &bytes, &e) == 0 && bytes)
 		return;
 	log_warn("process %d cannot spill: %s", s->pid, e.code ? e.text : "its host has found no pages for that");
 	room_evicted(s, REASON_HOST_MEMORY);
@@ -183,7 +183,7 @@ int spill_all(struct shepherd *s, struct err *e)
 {
 	uint64_t bytes = 0;
 
-	return spill_is_on(s) && !shepherd_on_disk(s) ? take_round(s, WIRE_FREEZE_SPILL_ALL, &bytes, e) : 0;
+	return spill_is_on(s) && !shepherd_on_disk(s) ? take_round(s, FREEZE_SPILL_ALL, &bytes, e) : 0;
 }
 
 /* ---- coming home ------------------------------------------------------------------------------------------------- */

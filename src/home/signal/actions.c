@@ -25,7 +25,7 @@ bool actions_are_wanted(const struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
 
-	return call_is(m) == SYSC_IS_SIGACTION && !m->args[1] && d->s->threads_n == 1 && d->s->version >= LINK_LASTING;
+	return call_is(m) == SYSC_IS_SIGACTION && !m->args[1] && d->s->threads_n == 1;
 }
 
 /* Those above the call's own signal; 1 follows 64. Without the two whose action is always empty, all others fit into

@@ -113,7 +113,7 @@ static int link_up(struct shepherd *s, struct err *e)
 	uint64_t deadline = clock_mono_ns() + LINK_FIRST_NS;
 	int r;
 
-	while ((r = shepherd_open_link(s, &order, &s->link, &s->version, e)) < 0 && clock_mono_ns() < deadline) {
+	while ((r = shepherd_open_link(s, &order, &s->link, e)) < 0 && clock_mono_ns() < deadline) {
 		e->code = 0;
 		(void)poll(NULL, 0, AGAIN_MS);
 	}
@@ -280,25 +280,19 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 
 /* ---- the old one ---------------------------------------------------------------------------------------------- */
 
-static int say_forked(struct deputy *d, pid_t pid)
+static int say_forked(struct deputy *d, const struct shepherd_child *c)
 {
 	struct shepherd *s = d->s;
 	struct wire_forked m = {.seq = d->call.m.seq,
 				.tid = d->t.pid,
-				.pid = pid,
+				.pid = c->pid,
+				.pidfd = c->pidfd,
 				.mig = s->birth->mig,
 				.link_id = s->birth->link_id,
 				.psk = {s->birth->psk, sizeof(s->birth->psk)}};
 	int r = wire_forked_encode(&m, link_out(s->link));
 
 	return r < 0 ? r : shepherd_send(s);
-}
-
-static int say_pidfd(struct deputy *d, int fd)
-{
-	struct wire_fork_pidfd m = {.seq = d->call.m.seq, .tid = d->t.pid, .fd = (uint32_t)fd};
-
-	return fd < 0 ? 0 : wire_fork_pidfd_encode(&m, link_out(d->s->link));
 }
 
 /* Only clone3(2) makes a process without handlers. *pidfd is only set with CLONE_PIDFD. */
@@ -412,7 +406,7 @@ static int bring_up(struct deputy *d, struct tracee *child, struct shepherd_chil
 	if (r != 0)
 		return r < 0 ? r : 0;
 	r = fork_give_shepherd(d, child, c);
-	return r < 0 ? r : say_forked(d, c->pid);
+	return r < 0 ? r : say_forked(d, c);
 }
 
 /* A child that lives on needs a connection of its own, and would be lost without one. */
@@ -475,9 +469,7 @@ int fork_process(struct deputy *d)
 	}
 	tracee_release(&child);
 	idle = deputy_idle(d);
-	r = say_pidfd(d, pidfd);
-	if (r == 0) /* also if the maker has just been killed: its child waits to be made on the host */
-		r = call_answer(d, pid);
+	r = call_answer(d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
 	return idle < 0 ? idle : r;
 }
 

@@ -66,12 +66,10 @@ static int watch_signals(struct deputy *d)
 int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c)
 {
 	struct shepherd *s = maker->s;
-	struct wire_young m = {.seq = maker->call.m.seq, .tid = maker->t.pid, .pid = c->pid};
+	struct wire_young m = {.seq = maker->call.m.seq, .tid = maker->t.pid, .pid = c->pid, .pidfd = c->pidfd};
 	struct deputy *d;
 	int r;
 
-	if (s->version < LINK_LASTING || (!c->shares && maker->call.m.args[1] != FORK_MAY_BE_YOUNG))
-		return 0;
 	d = calloc(1, sizeof(*d));
 	if (!d)
 		return 0;

@@ -56,30 +56,26 @@ int task_state_listen(void)
 	return fd < 0 ? -errno : fd;
 }
 
-/* One of version 0.1.0, which has outlived an upgrade, does not block the signal and would end by it. */
-static bool listens(pid_t shepherd)
+static bool is_our_shepherd(pid_t shepherd)
 {
 	struct proc_stat st;
-	char blocked[32];
 	uid_t uids[4];
 	gid_t gids[4];
 
 	return proc_read_stat(shepherd, &st) == 0 && strcmp(st.comm, SHEPHERD_COMM) == 0 &&
-	       proc_read_uids(shepherd, uids, gids) == 0 && uids[0] == getuid() &&
-	       proc_read_status(shepherd, "SigBlk", blocked, sizeof(blocked)) == 0 &&
-	       (strtoull(blocked, NULL, 16) >> (STATE_SIGNAL - 1) & 1);
+	       proc_read_uids(shepherd, uids, gids) == 0 && uids[0] == getuid();
 }
 
 static bool send_note(pid_t shepherd, union note n)
 {
-	return listens(shepherd) && sigqueue(shepherd, STATE_SIGNAL, n.value) == 0;
+	return is_our_shepherd(shepherd) && sigqueue(shepherd, STATE_SIGNAL, n.value) == 0;
 }
 
 bool task_state_known(pid_t about)
 {
 	pid_t shepherd = remote_memory_shepherd_of(about);
 
-	return shepherd && listens(shepherd);
+	return shepherd && is_our_shepherd(shepherd);
 }
 
 bool task_state_ask(const struct deputy *d, pid_t about)

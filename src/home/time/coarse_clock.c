@@ -42,7 +42,7 @@ int coarse_clock_tell(struct shepherd *s, const struct wire_call *call)
 	bool asks = call_is(call) == SYSC_IS_CLOCK && (clockid_t)call->args[0] == CLOCK_MONOTONIC_COARSE;
 	struct wire_coarse_clock m;
 
-	if (s->version < LINK_LASTING || !(asks || s->coarse->told_ns))
+	if (!asks && !s->coarse->told_ns)
 		return 0;
 	m.ns = ask_clock(clock_gettime);
 	if (m.ns == s->coarse->told_ns && !asks) /* who asks may be on another host by now */

@@ -102,10 +102,6 @@ size_t cpu_layout_size(const struct cpu_layout *l)
 	return sizeof(struct xstate);
 }
 
-void cpu_drop_spare_sets(uint8_t *state, const struct cpu_layout *to)
-{
-}
-
 int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, const uint8_t *state, size_t n,
 		       const struct cpu_layout *from)
 {

@@ -27,47 +27,13 @@ static uint64_t xcr0(void)
 	return ((uint64_t)d << 32) | a;
 }
 
-/* Only hosts of older versions compare these words; the daemons decide by base/cpu_features.h. */
-static const uint32_t masks[CPU_WORDS] = {
-    0x76d83203, /* 1.ecx: sse3 pclmul ssse3 fma cx16 sse4.1 sse4.2 movbe popcnt aes avx f16c rdrand */
-    0x07808111, /* 1.edx: fpu tsc cx8 cmov mmx fxsr sse sse2 */
-    0xf1af0129, /* 7.ebx: fsgsbase bmi1 avx2 bmi2 avx512* rdseed adx clflushopt clwb sha */
-    0x18405f42, /* 7.ecx: avx512vbmi vbmi2 gfni vaes vpclmul vnni bitalg vpopcntdq rdpid movdiri movdir64b */
-    0x03c0410c, /* 7.edx: avx512_4vnniw 4fmaps vp2intersect serialize amx-* avx512fp16 */
-    0x00000030, /* 7.1.eax: avx-vnni avx512-bf16 */
-    0x00000003, /* 0xd.1.eax: xsaveopt xsavec */
-    0x00210961, /* 0x80000001.ecx: lahf abm sse4a prefetchw xop fma4 tbm */
-    0x08000000, /* 0x80000001.edx: rdtscp */
-    0xffffffff, /* XCR0, low word */
-};
-
 static void ask_processor(struct cpu_layout *ret)
 {
-	uint32_t a, b, c, d, *f = ret->features;
+	uint32_t a, b, c, d, sets = (uint32_t)xcr0();
 
 	memset(ret, 0, sizeof(*ret));
-	if (__get_cpuid(1, &a, &b, &c, &d)) {
-		f[0] = c;
-		f[1] = d;
-	}
-	if (__get_cpuid_count(7, 0, &a, &b, &c, &d)) {
-		f[2] = b;
-		f[3] = c;
-		f[4] = d;
-	}
-	if (__get_cpuid_count(7, 1, &a, &b, &c, &d))
-		f[5] = a;
-	if (__get_cpuid_count(0xd, 1, &a, &b, &c, &d))
-		f[6] = a;
-	if (__get_cpuid(0x80000001, &a, &b, &c, &d)) {
-		f[7] = c;
-		f[8] = d;
-	}
-	f[9] = (uint32_t)xcr0();
-	for (unsigned i = 0; i < CPU_WORDS; i++)
-		f[i] &= masks[i];
 	for (uint32_t id = 2; id < 32 && ret->count < CPU_COMPONENTS; id++) {
-		if (!(f[9] >> id & 1) || !__get_cpuid_count(0xd, id, &a, &b, &c, &d) || !a)
+		if (!(sets >> id & 1) || !__get_cpuid_count(0xd, id, &a, &b, &c, &d) || !a)
 			continue;
 		ret->components[ret->count++] = (struct cpu_component){.id = id, .offset = b, .size = a};
 	}
@@ -128,7 +94,8 @@ size_t cpu_layout_size(const struct cpu_layout *l)
 	return end < XSTATE_MAX ? end : XSTATE_MAX;
 }
 
-void cpu_drop_spare_sets(uint8_t *state, const struct cpu_layout *to)
+/* Marks those sets of registers as unused that `to` lacks, and that a process can do without. */
+static void drop_spare_sets(uint8_t *state, const struct cpu_layout *to)
 {
 	uint64_t bv;
 
@@ -148,7 +115,7 @@ int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, c
 	if (n < XSAVE_LEGACY || size < XSAVE_LEGACY)
 		return -EPROTO;
 	memcpy(ret, state, XSAVE_LEGACY);
-	cpu_drop_spare_sets(ret, to);
+	drop_spare_sets(ret, to);
 	memcpy(&bv, ret + XSAVE_BV, sizeof(bv));
 	memset(ret + XSAVE_LEGACY, 0, size - XSAVE_LEGACY);
 	memset(ret + XSAVE_BV + 8, 0, XSAVE_LEGACY - XSAVE_BV - 8); /* standard format, nothing reserved */

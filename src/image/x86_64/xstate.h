@@ -5,7 +5,6 @@
 
 #include <stdint.h>
 
-#define CPU_WORDS 10
 #define CPU_COMPONENTS 20
 #define XSTATE_MAX 16384
 
@@ -13,7 +12,6 @@ struct cpu_component {
 	uint32_t id, offset, size; /* of the standard XSAVE format, CPUID leaf 0xD */
 };
 struct cpu_layout { /* travels in IMAGE_BEGIN as it is */
-	uint32_t features[CPU_WORDS];
 	uint32_t count;
 	struct cpu_component components[CPU_COMPONENTS];
 };

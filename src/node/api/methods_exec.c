@@ -63,7 +63,6 @@ void method_exec_open(struct request *req)
 	struct node *n = req->data;
 	struct wire_peer_exec_open w = {.id = random_id(), .uid = req->uid};
 	struct user user;
-	struct policy_node_view v;
 	const char *name = NULL;
 	struct err e = {0};
 	bool files = false;
@@ -88,11 +87,6 @@ void method_exec_open(struct request *req)
 		return;
 	if (reach_cut(p) && reach_refuse(p, &e) < 0) {
 		req_refuse_err(req, &e);
-		return;
-	}
-	if (files && policy_node_find(n->policy, name, &v) && v.node->seq && !(v.node->state & POLICY_ANSWERS)) {
-		req_refuse(req, REASON_NODE_VERSION, "%s runs Godwit %s, which serves no files yet: upgrade it", name,
-			   v.node->version);
 		return;
 	}
 	if (user_puts_off(req, method_exec_open))

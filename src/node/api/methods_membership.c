@@ -233,30 +233,11 @@ void method_meet(struct request *req)
 		conn_meet(n, req, text, (uint16_t)port);
 }
 
-/* Nodes that would go on believing in a removed one. */
-static void warn_of_old(const struct node *n, json_t *warnings)
-{
-	char text[ERR_TEXT_MAX];
-	const struct peer *p;
-
-	for (p = n->peers; p; p = p->next) {
-		if (!peer_connected(p) || p->knows_newer)
-			continue;
-		(void)snprintf(
-		    text, sizeof(text),
-		    "%s runs version %s, which takes no notice: it goes on trusting the removed node until it "
-		    "has the same Godwit as this one",
-		    p->name, p->version);
-		(void)json_array_append_new(warnings, json_text(text));
-	}
-}
-
 void method_forget(struct request *req)
 {
 	struct node *n = req->data;
 	struct policy_node_view v;
 	const char *name = NULL;
-	json_t *warnings;
 	struct err e = {0};
 
 	if (req_string(req, "node", true, NODE_NAME_MAX, &name) < 0)
@@ -269,12 +250,8 @@ void method_forget(struct request *req)
 		req_refuse(req, REASON_NO_SUCH_NODE, "no node named %s is known", name);
 	else if (members_remove(n, name, &e) < 0)
 		req_refuse_err(req, &e);
-	else {
-		warnings = json_array();
-		warn_of_old(n, warnings);
-		req_reply(
-		    req, json_pack("{s:s, s:o, s:o}", "node", name, "members", members_names(n), "warnings", warnings));
-	}
+	else
+		req_reply(req, json_pack("{s:s, s:o, s:[]}", "node", name, "members", members_names(n), "warnings"));
 }
 
 void method_renew_key(struct request *req)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * How many processors a user's processes can get, from this home: its own, and those of each node that would take them.
- * Promise: an answer within WAIT_NS. A node that is too old or too slow to be asked counts if it takes anybody.
+ * Promise: an answer within WAIT_NS. A node that is too slow to be asked counts if it takes anybody.
  * Must not: look at loads.
  */
 #include "processors.h"

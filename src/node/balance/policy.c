@@ -124,7 +124,7 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 					.incarnation = e->incarnation,
 					.seq = e->seq,
 					.age_us = e->age_us,
-					.state = e->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN | WIRE_STATE_NEWER),
+					.state = e->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN),
 					.cpus_milli = e->cpus_milli,
 					.speed = e->speed,
 					.load_milli = e->load_milli,

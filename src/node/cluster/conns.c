@@ -260,7 +260,6 @@ static int send_hello(struct conn *c, struct err *e)
 	if (policy_freshest(n, window, 1) != 1) /* itself; so that it is news there, also when only the address is */
 		return err_set(e, -EIO, "no greeting can be sent");
 	policy_to_wire(window[0], &self);
-	self.state |= WIRE_STATE_NEWER;
 	r = wire_peer_hello_encode(&m, link_out(c->link));
 	return r < 0 ? err_set(e, r, "no greeting can be sent") : 0;
 }

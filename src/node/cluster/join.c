@@ -108,8 +108,6 @@ static int grant_join(struct conn *c, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	for (i = 0; i < k; i++)
 		policy_to_wire(window[i], &entries[i]);
-	if (k)
-		entries[0].state |= WIRE_STATE_NEWER;
 	r = wire_join_grant_encode(&m, link_out(c->link));
 	return r < 0 ? err_set(e, r, "no answer can be sent") : 0;
 }
@@ -166,12 +164,6 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 			       "the cluster has a node named %s already; join with another name, by --name", name);
 		return refuse_join(c, REASON_BUSY, text, e);
 	}
-	if (members_strict(n) && !(self.state & WIRE_STATE_NEWER))
-		return refuse_join(
-		    c, REASON_NODE_VERSION,
-		    "a node was removed from this cluster, and since then it takes in none of version 0.1.0: "
-		    "install the same Godwit as here",
-		    e);
 	if (key_monitor_ask(n, NODE_FRAME(n, keys_grant, &(struct wire_keys_grant){c->join->ticket}), -1, NULL, &why) <
 	    0)
 		return refuse_join(c, why.reason, why.text, e);
@@ -251,7 +243,6 @@ int join_greet(struct conn *c, struct err *e)
 	self.name = wire_str(j->name);
 	self.address = wire_str(j->own_address);
 	self.port = j->port;
-	self.state |= WIRE_STATE_NEWER;
 	r = wire_join_request_encode(&m, link_out(c->link));
 	return r < 0 ? err_set(e, r, "no request can be sent") : 0;
 }
@@ -425,9 +416,7 @@ static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err 
 	}
 	log_info("joined the cluster %.16s as %s", keys_fingerprint(n->keys), n->name);
 	key.key = (struct wire_bytes){keys_public(n->keys), KEYS_PUBLIC_SIZE};
-	tells_key = wire_node_entry_next(&list, &one) && one.state & WIRE_STATE_NEWER &&
-		    wire_join_key_encode(&key, link_out(c->link)) == 0;
-	list = m->nodes;
+	tells_key = wire_join_key_encode(&key, link_out(c->link)) == 0;
 	j->nodes = json_array();
 	while (wire_node_entry_next(&list, &one)) {
 		wire_str_copy(name, sizeof(name), one.name);

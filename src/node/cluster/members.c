@@ -23,7 +23,7 @@
 
 #define MEMBERS_MAX 2048 /* as in PEER_MEMBERS */
 #define FILE_MAX (4U << 20)
-#define GIVE_UP_NS (5 * NSEC_PER_SEC) /* helpers of an older version do not know the order, and are then ended */
+#define GIVE_UP_NS (5 * NSEC_PER_SEC) /* a shepherd that has not obeyed by then is killed */
 
 struct member {
 	char name[NODE_NAME_MAX + 1];
@@ -290,7 +290,7 @@ void members_check_helper(struct helper *h)
 		tracked_each(n, give_up, NULL);
 	if (h->kind != HELPER_AGENT || !members_removed(n, h->home))
 		return;
-	/* The launcher ends only what it has started itself, and an agent of version 0.1.0 does not know the order. */
+	/* The launcher ends only what it has started itself, and a stuck agent obeys no order. */
 	(void)!helper_send(h, NODE_FRAME(n, helper_give_up, &m), -1);
 	launch_kill(n, h->os_pid);
 }
@@ -389,8 +389,7 @@ void members_greet(struct peer *p)
 {
 	const struct wire_peer_members_hash m = {.hash = hash_list(p->node->members)};
 
-	if (p->knows_newer)
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_hash, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_members_hash, &m), NULL);
 }
 
 void members_hash(struct peer *p, uint64_t theirs)

@@ -55,9 +55,12 @@ const char *peer_trouble_word(enum peer_trouble t)
 
 int conn_other_version(const struct node *n, const char *name, unsigned theirs, struct err *e)
 {
+	const char *older = theirs < WIRE_PROTOCOL ? name : n->name, *newer = theirs < WIRE_PROTOCOL ? n->name : name;
+
 	return err_reason(e, REASON_NODE_VERSION, -EPROTONOSUPPORT,
-			  "%s speaks version %u of the protocol and %s version %u: install the same Godwit on both",
-			  name, theirs, n->name, WIRE_PROTOCOL);
+			  "%s speaks version %u of the protocol and %s version %u, so they exchange nothing. Upgrade "
+			  "%s, for example by \"godwit enrol %s\" on %s",
+			  name, theirs, n->name, WIRE_PROTOCOL, older, older, newer);
 }
 
 int conn_other_key(const char *name, struct err *e)
@@ -306,7 +309,6 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 	if (p->waiting.len > 0 && append_frame(link_out(c->link), &p->waiting, e) < 0)
 		return e->code;
 	buf_release(&p->waiting);
-	p->knows_newer = self.state & WIRE_STATE_NEWER;
 	if (!c->came)
 		reach_found(p, NULL);
 	conn_has_met(c, NULL);
@@ -411,7 +413,7 @@ int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body
 	switch (h->type) {
 		ON(PEER_GOSSIP, peer_gossip, on_gossip(p, &m))
 		ON(PEER_OFFER, peer_offer, offers_offer(n, p, &m))
-		ON(PEER_JOB, peer_job, offers_job(n, p, &m))
+		ON(PEER_JOB, peer_job, offers_job(n, &m))
 		ON(PEER_ACCEPT, peer_accept, on_accept(p, &m))
 		ON(PEER_REFUSE, peer_refuse, on_refuse(p, &m))
 		ON(PEER_CANCEL, peer_cancel, offers_cancel(n, p, &m))

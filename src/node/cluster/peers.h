@@ -38,7 +38,6 @@ struct peer {
 	char version[POLICY_VERSION_MAX + 1];
 	struct buf waiting; /* frames for the connection that is being opened */
 	bool left; /* it said goodbye */
-	bool knows_newer; /* messages after version 0.1.0: WIRE_STATE_NEWER */
 	uint64_t members_hash; /* of its list, as it has told it last */
 	struct reach reach;
 	struct doctor_offer offer;

@@ -81,10 +81,6 @@ static struct peer *peer_to_ask(struct node *n, const char *name, struct err *e)
 				 p->sentence);
 	} else if (!heard || !v.node->seq) {
 		(void)err_reason(e, REASON_NODE_UNREACHABLE, -EHOSTUNREACH, "%s has not been heard of yet", name);
-	} else if (!(v.node->state & POLICY_ANSWERS)) {
-		(void)err_reason(e, REASON_NODE_VERSION, -EOPNOTSUPP,
-				 "%s runs Godwit %s, which does not know this question yet: upgrade it", name,
-				 v.node->version);
 	} else {
 		return p;
 	}

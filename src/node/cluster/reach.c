@@ -40,8 +40,7 @@ void reach_ask(struct peer *p)
 
 	reach_probe(p);
 	p->reach.asked_ns = clock_mono_ns();
-	if (p->knows_newer)
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_reach_ask, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach_ask, &m), NULL);
 }
 
 /* Each attempt is told, so that the other node knows what it is for this one. */
@@ -65,8 +64,7 @@ void reach_found(struct peer *p, const struct err *e)
 			 p->port, e->text);
 	else if (cut && !e)
 		log_info("node %s can be reached again", p->name);
-	if (p->knows_newer)
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_reach, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach, &m), NULL);
 }
 
 void reach_told(struct peer *p, const struct wire_peer_reach *m)
@@ -119,7 +117,7 @@ bool reach_settled(const struct peer *p, uint64_t since_ns)
 {
 	if (!peer_connected(p))
 		return p->trouble != PEER_FINE;
-	return p->reach.looked_ns > since_ns && (!p->knows_newer || p->reach.told_ns > since_ns);
+	return p->reach.looked_ns > since_ns && p->reach.told_ns > since_ns;
 }
 
 const char *reach_what_is_left(const struct peer *p)

@@ -31,7 +31,7 @@ void renewal_free(struct node *n)
 static bool all_have_heard(const struct node *n)
 {
 	for (const struct peer *p = n->peers; p; p = p->next)
-		if (peer_connected(p) && p->knows_newer && !members_agrees(p))
+		if (peer_connected(p) && !members_agrees(p))
 			return false;
 	return true;
 }

@@ -96,7 +96,6 @@ static void lose_launcher(struct node *n)
 static void launcher_event(void *arg, int fd, uint32_t events)
 {
 	struct node *n = arg;
-	struct wire_launch_called called;
 	struct wire_launch_io io;
 	struct wire_launch_done m;
 	struct wire_header h;
@@ -111,14 +110,9 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 		lose_launcher(n);
 		return;
 	}
-	if (h.type == WIRE_LAUNCH_CALLED &&
-	    wire_launch_called_decode(&called, bytes + WIRE_HEADER_SIZE, (size_t)k - WIRE_HEADER_SIZE) == 0) {
-		call_rate_told(n, called.processes);
-		return;
-	}
 	if (h.type == WIRE_LAUNCH_IO &&
 	    wire_launch_io_decode(&io, bytes + WIRE_HEADER_SIZE, (size_t)k - WIRE_HEADER_SIZE) == 0) {
-		call_rate_told_io(n, io.processes);
+		call_rate_told(n, io.processes);
 		return;
 	}
 	if (h.type != WIRE_LAUNCH_DONE ||

@@ -253,7 +253,7 @@ static void tell_nice(struct node *n, int nice)
 		return; /* it is tried again in a second */
 	}
 	n->owner->guests_nice = nice;
-	helpers_tell_agents(n, WIRE_HELPER_NICE, NODE_FRAME(n, helper_nice, &(struct wire_helper_nice){0}));
+	helpers_tell_agents(n, NODE_FRAME(n, helper_nice, &(struct wire_helper_nice){0}));
 }
 
 void admission_second(struct node *n)

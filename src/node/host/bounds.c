@@ -203,28 +203,24 @@ static void tell_bound(struct helper *h)
 	tell_launcher(h->node, NODE_FRAME(h->node, launch_bound, &m));
 }
 
-/* A launcher of version 0.1.1 knows only the second. */
 void bounds_hold(struct helper *h, const struct job_share *job)
 {
-	const struct wire_launch_limit m = {.pid = h->os_pid, .job = wire_str(job->name), .cpu_milli = job->cpu_milli};
 	struct node *n = h->node;
 
 	h->job = *job;
 	h->is_job_known = true;
-	if (n->settings.guests_each_cpus || n->settings.guests_user_cpus)
+	if (n->settings.guests_each_cpus || n->settings.guests_user_cpus || job->name[0])
 		tell_bound(h);
-	else if (job->name[0])
-		tell_launcher(n, NODE_FRAME(n, launch_limit, &m));
 }
 
 void bounds_change_job(struct node *n, const struct job_share *job)
 {
-	const struct wire_launch_limit m = {.job = wire_str(job->name), .cpu_milli = job->cpu_milli};
+	const struct wire_launch_bound m = {.job = wire_str(job->name), .job_milli = job->cpu_milli};
 
 	for (struct helper *h = n->helpers; h; h = h->next)
 		if (!strcmp(h->job.name, job->name))
 			h->job = *job;
-	tell_launcher(n, NODE_FRAME(n, launch_limit, &m));
+	tell_launcher(n, NODE_FRAME(n, launch_bound, &m));
 }
 
 /* A guest that came under an earlier daemon stays where it is, or it would lose the limit of its job. */

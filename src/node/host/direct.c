@@ -15,15 +15,12 @@ static bool is_allowed(const struct node *n)
 	return n->settings.files_lend && strcmp(n->settings.files_direct.text, "no") != 0;
 }
 
-void direct_tell(struct helper *h)
+void direct_fill_settings(const struct node *n, struct wire_helper_settings *m)
 {
-	const char *text = is_allowed(h->node) ? h->node->settings.files_direct.text : "no";
-	struct wire_helper_direct m = {.allowed = is_allowed(h->node), .loose = wire_str(*text == '/' ? text : "")};
+	const char *text = n->settings.files_direct.text;
 
-	if ((h->direct && !strcmp(h->direct, text)) || helper_send(h, NODE_FRAME(h->node, helper_direct, &m), -1) < 0)
-		return;
-	free(h->direct);
-	h->direct = strdup(text);
+	m->direct = is_allowed(n);
+	m->loose = wire_str(*text == '/' ? text : "");
 }
 
 static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
@@ -62,8 +59,7 @@ void direct_start_opener(struct helper *h, const struct wire_helper_opener *m, i
 
 static bool may_have_files(const struct helper *h)
 {
-	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->barred &&
-	       agent_knows(h, WIRE_HELPER_NO_DIRECT);
+	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->barred;
 }
 
 void direct_second(struct node *n)

@@ -91,7 +91,7 @@ int drain_hold(struct node *n, struct err *e)
 
 	if (r < 0)
 		return err_set(e, r, "the agents cannot be told to hold their guests: %s", strerror(-r));
-	helpers_tell_agents(n, WIRE_HELPER_HOLD, NODE_FRAME(n, helper_hold, &(struct wire_helper_hold){0}));
+	helpers_tell_agents(n, NODE_FRAME(n, helper_hold, &(struct wire_helper_hold){0}));
 	return 0;
 }
 

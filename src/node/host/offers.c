@@ -145,7 +145,6 @@ static void enter_state(struct offer *o, enum offer_state state)
 static void order_agent(struct offer *o, struct helper *h)
 {
 	struct node *n = o->node;
-	struct wire_helper_hide_cpu hide = {.cpu_features = {o->shown.bytes, o->shown.n}};
 	struct wire_helper_guest g = {.mig = o->mig,
 				      .link_id = o->link_id,
 				      .psk = {o->psk, sizeof(o->psk)},
@@ -155,7 +154,8 @@ static void order_agent(struct offer *o, struct helper *h)
 				      .bytes = o->bytes,
 				      .user = wire_str(o->user),
 				      .comm = wire_str(o->comm),
-				      .mono_ahead_ns = o->mono_ahead_ns};
+				      .mono_ahead_ns = o->mono_ahead_ns,
+				      .cpu_features = {o->shown.bytes, o->shown.n}};
 
 	o->agent = h->os_pid;
 	launch_keep(take_ptr(o->launch));
@@ -170,9 +170,7 @@ static void order_agent(struct offer *o, struct helper *h)
 	h->pid = o->pid;
 	h->chosen = o->automatic;
 	enter_state(o, OFFER_PREPARE);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
-	if ((o->shown.n && helper_send(h, NODE_FRAME(n, helper_hide_cpu, &hide), -1) < 0) ||
-	    helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
+	if (helper_send(h, NODE_FRAME(n, helper_guest, &g), -1) < 0)
 		drop_offer(o, REASON_INTERNAL, "the agent takes no order");
 	else if (fault_point(FAULT_AGENT_ORDERED) < 0)
 		drop_offer(o, REASON_FAULT, "fault point agent-ordered");
@@ -238,21 +236,12 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 		drop_offer(o, REASON_FAULT, "fault point accept-sent");
 }
 
-void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job *m)
+void offers_job(struct node *n, const struct wire_peer_job *m)
 {
 	struct job_share job = {.cpu_milli = m->cpu_milli};
-	struct offer *o = find_offer(n, m->mig);
-	struct helper *h;
 
 	wire_str_copy(job.name, sizeof(job.name), m->job);
-	if (!m->mig)
-		bounds_change_job(n, &job);
-	if (!o || strcmp(o->home, p->name) != 0)
-		return; /* the offer was refused, or given up */
-	o->job = job;
-	if (o->state > OFFER_PREPARE &&
-	    (h = helper_find_pid(n, HELPER_AGENT, o->agent))) /* it was quicker than this message */
-		bounds_hold(h, &job);
+	bounds_change_job(n, &job);
 }
 
 void offers_link(struct node *n, int fd, uint64_t link_id)
@@ -389,6 +378,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	*o = (struct offer){.next = n->offers,
 			    .node = n,
 			    .mig = w->mig,
+			    .job.cpu_milli = w->job_milli,
 			    .link_id = random_id(),
 			    .pid = w->pid,
 			    .automatic = w->automatic,
@@ -397,6 +387,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 			    .mono_ahead_ns = (int64_t)(w->home_mono_ns - now)};
 	memcpy(o->home, home, sizeof(o->home));
 	wire_str_copy(o->user, sizeof(o->user), w->user);
+	wire_str_copy(o->job.name, sizeof(o->job.name), w->job);
 	wire_str_copy(o->comm, sizeof(o->comm), w->comm);
 	random_bytes(o->psk, sizeof(o->psk));
 	n->offers = o;

@@ -11,7 +11,7 @@ struct node;
 struct peer;
 
 void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *m);
-void offers_job(struct node *n, const struct peer *p, const struct wire_peer_job *m);
+void offers_job(struct node *n, const struct wire_peer_job *m);
 void offers_cancel(struct node *n, struct peer *p, const struct wire_peer_cancel *m);
 void offers_helper_hello(struct helper *h);
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *m);

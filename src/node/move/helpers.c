@@ -66,7 +66,7 @@ static void helper_free(struct helper *h)
 	safety_end(h);
 	(void)close(h->fd);
 	free(h->counts);
-	free(h->direct);
+	buf_release(&h->settings);
 	free(h->spilling.keepers);
 	free(h->served);
 	json_decref(h->channels);
@@ -192,15 +192,10 @@ int helper_send(struct helper *h, const struct buf *frame, int fd)
 	return k < 0 ? (int)k : 0;
 }
 
-bool agent_knows(const struct helper *h, unsigned type)
-{
-	return type <= MAX(h->newest_order, WIRE_HELPER_NICE); /* the highest of version 0.1.0 */
-}
-
-void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame)
+void helpers_tell_agents(struct node *n, const struct buf *frame)
 {
 	for (struct helper *h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && agent_knows(h, type))
+		if (h->greeted && h->kind == HELPER_AGENT)
 			(void)!helper_send(h, frame, -1);
 }
 
@@ -257,24 +252,18 @@ int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
 	return 0;
 }
 
-/* by: enum served_by; 0: home. */
-static void on_trace(struct helper *h, const struct wire_helper_trace *m, unsigned by)
+static void on_trace(struct helper *h, const struct wire_helper_trace *m)
 {
-	const char *served = !by ? "home" : by == SERVED_DIRECT ? "direct" : "kept";
+	const char *served = m->by == SERVED_HOME ? "home" : m->by == SERVED_DIRECT ? "direct" : "kept";
 	struct trace *t;
 	char line[1001];
 
 	wire_str_copy(line, sizeof(line), m->line);
 	for (t = h->traces; t; t = t->next) {
-		if (!by || t->all)
+		if (m->by == SERVED_HOME || t->all)
 			req_continue(t->req, json_pack("{s:I, s:I, s:o, s:s}", "time_ns", (json_int_t)m->time_ns, "us",
 						       (json_int_t)m->us, "line", json_text(line), "served", served));
 	}
-}
-
-static void on_served_call(struct helper *h, const struct wire_helper_served_call *m)
-{
-	on_trace(h, &(struct wire_helper_trace){.time_ns = m->time_ns, .line = m->line}, m->by);
 }
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
@@ -294,11 +283,6 @@ static void greet_shepherd(struct helper *h)
 	h->terminal = tty_notice_address_of(t->pid);
 	family_find(t);
 	tracked_tell_shepherd(t);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_served, &(struct wire_helper_say_served){0}), -1);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_speed, &(struct wire_helper_say_speed){0}), -1);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_silence, &(struct wire_helper_say_silence){0}), -1);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_writes_lost, &(struct wire_helper_say_writes_lost){0}), -1);
-	(void)!helper_send(h, NODE_FRAME(n, helper_say_channels, &(struct wire_helper_say_channels){0}), -1);
 	homecoming_greet(h);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
@@ -317,13 +301,10 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 		return -EPROTO;
 	h->greeted = true;
 	h->kind = (enum helper_kind)m.kind;
-	h->treat = h->kind == HELPER_SHEPHERD ? TREAT__MAX : TREAT_AUTO;
 	h->patience = LINK_PATIENCE_NS / NSEC_PER_SEC;
-	h->lends = true;
 	h->state = m.state;
 	h->pid = m.pid;
-	h->start_time = h->kind == HELPER_SHEPHERD ? m.start_time : 0;
-	h->newest_order = h->kind == HELPER_AGENT ? m.start_time : 0;
+	h->start_time = m.start_time;
 	h->mig = m.mig;
 	h->link_id = m.link_id;
 	h->links = (struct relink_links){.known = m.state != HELPER_AWAY || m.link_id, .present = m.link_id};
@@ -340,8 +321,6 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	}
 	if (h->state == HELPER_AWAY)
 		h->arrived_ns = clock_mono_ns();
-	if (agent_knows(h, WIRE_HELPER_SAY_SPINS))
-		(void)!helper_send(h, NODE_FRAME(h->node, helper_say_spins, &(struct wire_helper_say_spins){0}), -1);
 	members_check_helper(h);
 	offers_helper_hello(h);
 	return 0;
@@ -363,16 +342,15 @@ static void take_counts(struct helper *h, struct wire_list list)
 	h->n_counts = k;
 }
 
-static void on_served(struct helper *h, struct wire_helper_served *m)
+static void take_served(struct helper *h, struct wire_list list)
 {
-	struct wire_served_count *counts = m->counts.count ? calloc(m->counts.count, sizeof(*counts)) : NULL;
+	struct wire_served_count *counts = list.count ? calloc(list.count, sizeof(*counts)) : nullptr;
 
-	h->cost_us = m->cost_us;
 	if (!counts)
 		return;
 	free(h->served);
 	h->served = counts;
-	for (h->n_served = 0; m->counts.count && wire_served_count_next(&m->counts, &counts[h->n_served]);)
+	for (h->n_served = 0; list.count && wire_served_count_next(&list, &counts[h->n_served]);)
 		h->n_served++;
 }
 
@@ -401,10 +379,12 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 				     .cpu_us = m->cpu_us,
 				     .calls = m->calls,
 				     .bytes = m->bytes_in + m->bytes_out,
-				     .cost_us = h->cost_us,
-				     .kept = kept_calls(h)};
+				     .cost_us = m->cost_us};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
+	h->cost_us = m->cost_us;
+	take_served(h, m->served);
+	totals.kept = kept_calls(h);
 	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
 		t->usage = (struct usage){0};
 	if (dt >= NSEC_PER_SEC / 4) {
@@ -414,10 +394,10 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		h->calls_per_s = h->figures_ns && m->calls >= h->figures_calls
 				     ? (uint32_t)((m->calls - h->figures_calls) * NSEC_PER_SEC / dt)
 				     : 0;
-		h->spin_milli = h->figures_ns && h->spun_us >= h->figures_spun_us
-				    ? (uint32_t)MIN((h->spun_us - h->figures_spun_us) * 1000000 / dt, 1000)
+		h->spin_milli = h->figures_ns && m->spin_us >= h->figures_spun_us
+				    ? (uint32_t)MIN((m->spin_us - h->figures_spun_us) * 1000000 / dt, 1000)
 				    : 0;
-		h->figures_spun_us = h->spun_us;
+		h->figures_spun_us = m->spin_us;
 		h->figures_calls = m->calls;
 		h->figures_ns = now;
 		h->figures_cpu_us = m->cpu_us;
@@ -566,12 +546,9 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_status status;
 		struct wire_helper_ended ended;
 		struct wire_helper_trace trace;
-		struct wire_helper_served served;
-		struct wire_helper_served_call served_call;
 		struct wire_helper_forked forked;
 		struct wire_helper_opener opener;
 		struct wire_helper_speed speed;
-		struct wire_helper_spins spins;
 		struct wire_helper_silence silence;
 		struct wire_helper_measured measured;
 		struct wire_helper_room_ask room_ask;
@@ -584,8 +561,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 
 	if (type == WIRE_HELPER_HELLO)
 		return on_hello(h, body, len);
-	if ((type == WIRE_HELPER_AGAIN || type == WIRE_HELPER_MEET) && !h->greeted)
-		return relink_ask(h, type, body, len);
+	if (type == WIRE_HELPER_AGAIN && !h->greeted)
+		return relink_ask(h, body, len);
 	if (!h->greeted || !(wire_type_from(type) & WIRE_FROM_HELPER))
 		return -EPROTO;
 	if (type == WIRE_HELPER_PREPARED && h->kind == HELPER_AGENT &&
@@ -599,15 +576,9 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 	else if (type == WIRE_HELPER_ENDED && wire_helper_ended_decode(&m.ended, body, len) == 0)
 		on_ended(h, &m.ended);
 	else if (type == WIRE_HELPER_TRACE && wire_helper_trace_decode(&m.trace, body, len) == 0)
-		on_trace(h, &m.trace, 0);
-	else if (type == WIRE_HELPER_SERVED && wire_helper_served_decode(&m.served, body, len) == 0)
-		on_served(h, &m.served);
-	else if (type == WIRE_HELPER_SERVED_CALL && wire_helper_served_call_decode(&m.served_call, body, len) == 0)
-		on_served_call(h, &m.served_call);
+		on_trace(h, &m.trace);
 	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
 		on_speed(h, &m.speed);
-	else if (type == WIRE_HELPER_SPINS && wire_helper_spins_decode(&m.spins, body, len) == 0)
-		h->spun_us = m.spins.us;
 	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
 		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
 	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&

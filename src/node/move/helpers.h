@@ -16,7 +16,6 @@
 #include "spilling.h"
 #include "node/process/tty_notice.h"
 
-struct buf;
 struct eviction;
 struct loop_watch;
 struct node;
@@ -57,16 +56,15 @@ struct helper {
 	    noted; /* a shepherd's: the latest, and those that process/call_rate.c has learnt from */
 	struct away_sums stay; /* what those amount to, apart from its program's start */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
-	uint64_t newest_order; /* agent's: agent_knows() */
 	uint32_t crowding; /* agent's: what it was told last */
-	uint64_t spun_us, figures_spun_us; /* agent's: HELPER_SPINS, */
+	uint64_t figures_spun_us; /* agent's: spin_us of HELPER_STATUS, */
 	uint32_t spin_milli; /* and as a share of its guest's time */
 	uint32_t demand_milli; /* a guest's, over the last sample: also the time that it waited for a CPU */
 	uint32_t waits_milli; /* a guest's: share of its time in which it was ready but had no CPU */
 	bool waits_known;
 	bool metered; /* a shepherd's: its counts so far are in the metrics */
 	uint64_t metered_data, metered_other, metered_home;
-	uint64_t silent_since_ns; /* a shepherd's link; 0: it is not silent, or the shepherd is too old to say */
+	uint64_t silent_since_ns; /* a shepherd's link; 0: it is not silent */
 	uint64_t figures_ns, figures_cpu_us, figures_calls;
 	struct helper_count *counts;
 	size_t n_counts;
@@ -88,9 +86,8 @@ struct helper {
 	bool stopped; /* by job control */
 	unsigned home_reason; /* a shepherd's: why its process comes home, or stays there; 0: it has not said */
 	unsigned fate; /* what it has said of its process at its own end, HELPER_END_*; 0: nothing yet */
-	uint8_t treat; /* enum process_treat: a guest's; of a shepherd what it was told, TREAT__MAX before that */
-	bool lends; /* a shepherd: hosts answer for files */
-	char *direct; /* a shepherd's: [files] direct, as it was told; owned */
+	uint8_t treat; /* agent's: enum process_treat of its guest */
+	struct buf settings; /* a shepherd's: the last HELPER_SETTINGS that it was sent */
 	uint32_t patience; /* a shepherd's: seconds that it was told, or waits by itself */
 	bool evicting; /* its home was asked to take it away */
 	char evict_to[NODE_NAME_MAX + 1];
@@ -112,9 +109,7 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 /* Sends one frame (NULL: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
  * which its connection will tell. */
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
-/* An agent may be older than this daemon, and an order of a type that it does not know ends its guest. */
-bool agent_knows(const struct helper *h, unsigned type);
-void helpers_tell_agents(struct node *n, unsigned type, const struct buf *frame);
+void helpers_tell_agents(struct node *n, const struct buf *frame);
 unsigned helpers_guests(const struct node *n); /* guests that run here */
 /* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
  * to the caller. */

@@ -73,11 +73,11 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 		m->t->homecoming.left_bytes = rss;
 	cpu_features_here(&cpu);
 	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
+	job_limits_offer(m->t, p, &o);
 	if (fault_point(FAULT_OFFER_SEND) < 0)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point offer-send");
 	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), e) < 0)
 		return e->code;
-	job_limits_offer(m->t, p, m->mig);
 	return fault_point(FAULT_OFFER_SENT) < 0 ? err_reason(e, REASON_FAULT, -EIO, "fault point offer-sent") : 0;
 }
 

@@ -47,11 +47,11 @@
 #include "node/process/tty_notice.h"
 #include "node/core/users.h"
 
-#define MEASURE_NS NSEC_PER_SEC /* then the last figures count: an older shepherd never answers */
+#define MEASURE_NS NSEC_PER_SEC /* then the last figures count */
 #define OFFER_NS (8 * NSEC_PER_SEC) /* an agent is started meanwhile */
 #define LAUNCH_NS (5 * NSEC_PER_SEC)
 #define ORDER_MS 30000 /* for what does not depend on the process's size */
-#define ORDER_MORE_NS (5 * NSEC_PER_SEC) /* a shepherd of version 0.1.0 has a deadline, and ours is longer by that */
+#define ORDER_MORE_NS (5 * NSEC_PER_SEC) /* the shepherd is to give up first, as it knows why */
 #define SILENT_NS (3 * NSEC_PER_SEC)
 
 static const char *const state_names[] = {"measure", "memory", "offer", "launch", "ordered", "done"};
@@ -647,10 +647,8 @@ static int refuse_at_once(struct node *n, const struct tracked *t, const char *t
 	if (!strcmp(to, n->name))
 		return t->shepherd ? 0 : err_reason(e, REASON_INTERNAL, -ESRCH, "process %d has no shepherd", t->pid);
 	if (!strcmp(to, HOST_DISK))
-		return t->host[0] && !(t->shepherd && t->shepherd->safety.known)
-			   ? err_reason(e, REASON_NODE_VERSION, -ENOTSUP,
-					"an older version of Godwit has sent process %d away, which cannot freeze it",
-					t->pid)
+		return t->host[0] && !t->shepherd
+			   ? err_reason(e, REASON_INTERNAL, -ESRCH, "process %d has no shepherd", t->pid)
 			   : 0;
 	if (!n->keys)
 		return err_reason(e, REASON_NO_CLUSTER, -ENOTCONN, "this node belongs to no cluster");

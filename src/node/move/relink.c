@@ -150,7 +150,7 @@ static bool is_heard(struct peer *p)
 	return heard;
 }
 
-int relink_ask(struct helper *h, unsigned type, const uint8_t *body, size_t len)
+int relink_ask(struct helper *h, const uint8_t *body, size_t len)
 {
 	struct node *n = h->node;
 	struct wire_helper_where where = {0};
@@ -159,7 +159,7 @@ int relink_ask(struct helper *h, unsigned type, const uint8_t *body, size_t len)
 	char name[NODE_NAME_MAX + 1];
 	size_t i;
 
-	if (wire_helper_again_decode(&m, body, len) < 0) /* both have these fields */
+	if (wire_helper_again_decode(&m, body, len) < 0)
 		return -EPROTO;
 	loop_remove(take_ptr(h->deadline));
 	h->waits = true;
@@ -169,14 +169,11 @@ int relink_ask(struct helper *h, unsigned type, const uint8_t *body, size_t len)
 	if (p) {
 		where.address = wire_str(p->address);
 		where.port = p->port;
-	} else if (type == WIRE_HELPER_MEET && strcmp(name, n->name) == 0) {
+		where.heard = is_heard(p);
+	} else if (m.short_cut && strcmp(name, n->name) == 0) {
 		where.address = wire_str(n->address);
 		where.port = n->port;
 	}
-	/* Every helper that asks knows this type, and one of an older build skips it. A new type would end its search.
-	 */
-	if (p && is_heard(p) && helper_send(h, NODE_FRAME(n, peer_pong, &(struct wire_peer_pong){0}), -1) < 0)
-		return 0;
 	if (helper_send(h, NODE_FRAME(n, helper_where, &where), -1) < 0)
 		return 0; /* it has found the other end meanwhile, or asks again */
 	i = find_held(n->relink, m.link_id);

@@ -23,8 +23,8 @@ void relink_answered(struct relink_links *l, bool used); /* used: its process ha
 struct relink *relink_new(void); /* NULL: out of memory */
 /* A connection for that link has come; *fd is taken over where that is set to -1. False: nobody can want it. */
 bool relink_came(struct node *n, int *fd, uint64_t link_id);
-/* HELPER_AGAIN or HELPER_MEET has come. */
-int relink_ask(struct helper *h, unsigned type, const uint8_t *body, size_t len) _must_check_;
+/* HELPER_AGAIN has come. */
+int relink_ask(struct helper *h, const uint8_t *body, size_t len) _must_check_;
 void relink_second(struct node *n);
 
 #endif

@@ -33,7 +33,7 @@
 #define RETRY_LEAST_US 6000000 /* of CPU time */
 
 struct question {
-	struct wire_io_calls of[ASKED_MAX];
+	struct wire_process_id of[ASKED_MAX];
 	uint32_t n;
 };
 
@@ -241,8 +241,7 @@ void call_rate_tell_crowding(struct helper *h)
 	if (policy_node_find(n->policy, h->home, &home))
 		most = MAX(most, programs_per_cpu(home.node));
 	m.others = most > 1 ? (uint32_t)MIN(most - 1, UINT32_MAX) : 1;
-	if (m.others != h->crowding && agent_knows(h, WIRE_HELPER_CROWDING) &&
-	    helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
+	if (m.others != h->crowding && helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
 		h->crowding = m.others;
 }
 
@@ -266,7 +265,7 @@ static void gather_process(struct node *n, struct tracked *t, void *arg)
 	    p->load_milli < policy_params(n->policy)->idle_percent * 10)
 		return;
 	t->io_asked_us = p->cpu_us;
-	q->of[q->n++] = (struct wire_io_calls){.pid = t->pid, .calls = 1};
+	q->of[q->n++] = (struct wire_process_id){.pid = t->pid};
 	if (q->n == ASKED_MAX)
 		ask_launcher(n, q);
 }
@@ -281,7 +280,7 @@ void call_rate_ask(struct node *n)
 
 void call_rate_ask_one(struct tracked *t)
 {
-	struct question q = {.of = {{.pid = t->pid, .calls = 1}}, .n = 1};
+	struct question q = {.of = {{.pid = t->pid}}, .n = 1};
 
 	ask_launcher(t->node, &q);
 }
@@ -308,17 +307,6 @@ static void note_io(struct node *n, int64_t pid, const struct policy_io *io)
 }
 
 void call_rate_told(struct node *n, struct wire_list processes)
-{
-	struct wire_io_calls one;
-
-	while (wire_io_calls_next(&processes, &one)) {
-		const struct policy_io io = {.reads = one.calls, .reads_others = true};
-
-		note_io(n, one.pid, &io);
-	}
-}
-
-void call_rate_told_io(struct node *n, struct wire_list processes)
 {
 	struct wire_process_io one;
 

@@ -39,8 +39,7 @@ void call_rate_remember(const struct tracked *t); /* its program ends: what it t
 void call_rate_tell_crowding(struct helper *h); /* to an agent, which measures what calls cost */
 void call_rate_ask(struct node *n); /* each second, after the sample: the launcher counts for those at home */
 void call_rate_ask_one(struct tracked *t); /* out of turn */
-void call_rate_told(struct node *n, struct wire_list processes); /* the answer of version 0.1.0 */
-void call_rate_told_io(struct node *n, struct wire_list processes); /* that of newer ones */
+void call_rate_told(struct node *n, struct wire_list processes); /* LAUNCH_IO */
 bool call_rate_cost_more(const struct tracked *t); /* away, than it computes, as far as it is remembered of this age */
 uint64_t call_rate_bytes(const struct policy_io *before, const struct policy_io *now, uint64_t cpu_us); /* a second */
 uint64_t call_rate_since(const struct node *n, const struct policy_io *before, const struct policy_io *now); /* trips */

@@ -67,15 +67,15 @@ static uint32_t part_of(const struct job *j, size_t there, size_t all)
 	return (uint32_t)((uint64_t)j->cpu_milli * there / all);
 }
 
-static void tell_limits(struct peer *p, uint64_t mig, const struct job *j, uint32_t part)
+static void tell_limits(struct peer *p, const struct job *j, uint32_t part)
 {
-	struct wire_peer_job w = {.mig = mig, .job = wire_str(j->name), .cpu_milli = part};
+	struct wire_peer_job w = {.job = wire_str(j->name), .cpu_milli = part};
 
-	if (p && p->knows_newer)
+	if (p)
 		(void)!peer_send(p, NODE_FRAME(p->node, peer_job, &w), NULL);
 }
 
-void job_limits_offer(struct tracked *t, struct peer *p, uint64_t mig)
+void job_limits_offer(struct tracked *t, const struct peer *p, struct wire_peer_offer *offer)
 {
 	size_t there = 1, all = 1;
 	struct guests g;
@@ -91,7 +91,8 @@ void job_limits_offer(struct tracked *t, struct peer *p, uint64_t mig)
 		there += strcmp(g.v[i]->host, p->name) == 0;
 	}
 	free(g.v);
-	tell_limits(p, mig, &t->job, part_of(&t->job, there, all));
+	offer->job = wire_str(t->job.name);
+	offer->job_milli = part_of(&t->job, there, all);
 }
 
 /* v: the n guests of one job. */
@@ -108,7 +109,7 @@ static void share_out(struct node *node, struct tracked **v, size_t n)
 		part = part_of(&t->job, end - first, n);
 		if (part == t->job_told.cpu_milli && now - t->job_told.ns < AGAIN_NS && t->arrived_ns < t->job_told.ns)
 			continue;
-		tell_limits(peer_find(node, t->host), 0, &t->job, part);
+		tell_limits(peer_find(node, t->host), &t->job, part);
 		for (size_t i = first; i < end; i++) {
 			v[i]->job_told.cpu_milli = part;
 			v[i]->job_told.ns = now;

@@ -223,20 +223,21 @@ static void tell_protection(struct tracked *t)
 void tracked_tell_shepherd(struct tracked *t)
 {
 	struct helper *h = t->shepherd;
-	struct wire_helper_treat m = {.treat = (uint8_t)tracked_treat(t)};
-	struct wire_helper_patience p = {.seconds = t->patience ? t->patience : t->node->settings.node_patience};
-	struct wire_helper_files f = {.lend = t->node->settings.files_lend};
+	struct wire_helper_settings m = {.treat = (uint8_t)tracked_treat(t),
+					 .patience = t->patience ? t->patience : t->node->settings.node_patience,
+					 .lend = t->node->settings.files_lend};
+	const struct buf *frame;
 
 	if (!h)
 		return;
-	direct_tell(h);
 	tell_protection(t);
-	if (h->lends != f.lend && helper_send(h, NODE_FRAME(t->node, helper_files, &f), -1) == 0)
-		h->lends = f.lend;
-	if (h->patience != p.seconds && helper_send(h, NODE_FRAME(t->node, helper_patience, &p), -1) == 0)
-		h->patience = p.seconds;
-	if (h->treat != m.treat && helper_send(h, NODE_FRAME(t->node, helper_treat, &m), -1) == 0)
-		h->treat = m.treat;
+	direct_fill_settings(t->node, &m);
+	frame = NODE_FRAME(t->node, helper_settings, &m);
+	if (!frame || (frame->len == h->settings.len && !memcmp(buf_head(frame), buf_head(&h->settings), frame->len)))
+		return;
+	buf_clear(&h->settings);
+	if (helper_send(h, frame, -1) == 0 && buf_append(&h->settings, buf_head(frame), frame->len) == 0)
+		h->patience = m.patience;
 }
 
 /* ---- once a second ------------------------------------------------------------------------------------------ */

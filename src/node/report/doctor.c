@@ -117,7 +117,7 @@ static void peer_finding(const struct doctor *d, const struct peer *p, json_t *l
 
 	(void)snprintf(name, sizeof(name), "node.%s", p->name);
 	if (p->trouble == PEER_VERSION)
-		set_finding(&f, FAIL, "install the same version of Godwit on both nodes", "%s", p->sentence);
+		set_finding(&f, FAIL, "install the newer version of Godwit on both nodes", "%s", p->sentence);
 	else if (p->trouble == PEER_KEY)
 		set_finding(&f, FAIL,
 			    "on the node that does not belong: godwit leave, then godwit join with a new token", "%s",

@@ -48,17 +48,7 @@ def few_trips(y: Yard) -> None:
             assert g.made_at_home()['membarrier'] == trips and g.has_stayed()
 
 
-def not_offered(y: Yard) -> None:
-    """As between two versions of Godwit."""
-    with guest(y, 'home') as g:
-        y.send('fault agent guest-guards:1')
-        g.move('h1')
-        y.send('fault agent -')
-        assert g(f'membarrier({REGISTER}), membarrier({BARRIER})') == (0, 0)
-        promises.wait_until('it has come home', lambda: promises.trips(y, g.p), 30, y.pump)
-
-
-CASES = {c.__name__.replace('_', '-'): c for c in (registers_away, few_trips, not_offered)}
+CASES = {c.__name__.replace('_', '-'): c for c in (registers_away, few_trips)}
 
 
 def run(argv: list[str]) -> None:

@@ -220,7 +220,7 @@ host, port, ident = sys.argv[1], int(sys.argv[2]), int(sys.argv[3], 16)
 for i in range(60):
     s = socket.create_connection((host, port), 5)
     known = i % 2
-    s.sendall(b"GODWIT\x01C" + struct.pack("<Q", ident if known else i) + os.urandom(i * 40))
+    s.sendall(b"GODWIT\x02C" + struct.pack("<Q", ident if known else i) + os.urandom(i * 40))
     s.close()
 s = socket.create_connection((host, port), 5)
 s.sendall(os.urandom(4096))

@@ -231,14 +231,6 @@ def switched_off(y: Yard) -> None:
         assert trips_of(g, 'masks(200)') >= 400
 
 
-def older_host(y: Yard) -> None:
-    with guest(y, 'home') as g:
-        y.send('fault agent guest-guards:1')
-        g.move('h1')
-        y.send('fault agent -')
-        assert trips_of(g, 'masks(200)') >= 400
-
-
 def stopped_and_moved(y: Yard) -> None:
     with guest(y) as g:
         g.begin('change_until_signal()')
@@ -286,7 +278,7 @@ def silent_host(y: Yard) -> None:
 
 CASES = {c.__name__.replace('_', '-'): c for c in (
     few_trips, around_calls, own_mask_in_a_call, told_by_a_name, home_gets_the_outcome, waiting_signal, own_alarm, told_by_a_file,
-    direct_file, at_home_only, switched_off, older_host, stopped_and_moved, signals_and_faults, silent_host)}
+    direct_file, at_home_only, switched_off, stopped_and_moved, signals_and_faults, silent_host)}
 
 
 def run(argv: list[str]) -> None:

@@ -345,12 +345,8 @@ def emptied(y: Yard) -> None:
         assert g.p.finish(y.pump)[0] == -signal.SIGBUS
 
 
-def refused(y: Yard) -> None:
+def enlarged(y: Yard) -> None:
     with sharers(y, 'home') as (g,):
-        y.send('fault agent guest-guards:1')
-        r, _, _, _, why = y.move(g.p.pid, 'h1')
-        y.send('fault agent -')
-        assert r == -errno.EPROTONOSUPPORT and 'has a named semaphore' in why, why
         os.truncate(file_of(g), 4096)
         r, _, _, _, why = y.move(g.p.pid, 'h1')
         assert r == 0, why
@@ -388,7 +384,7 @@ def pools(y: Yard) -> None:
 CASES = {c.__name__.replace('_', '-'): c for c in (
     waits_and_wakes, moved_while_it_waits, restarted, counted_once, stopped, pipe_is_emptied_first, writes_come_first, closes_come_first,
     reads_come_later, loads_without_trips, own_mappings, closed, polled_in_its_place, beside_a_mapped_file, needs_home, outrun, emptied,
-    refused, pools)}
+    enlarged, pools)}
 
 
 def run(argv: list[str]) -> None:

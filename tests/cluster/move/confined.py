@@ -548,7 +548,7 @@ signal.pause()'''
 
 
 def guarded(y, on_host):
-    """To a host whose version of Godwit knows no guarded pages it does not go, wherever it has made them; to others it does."""
+    """A process with guarded pages moves, wherever it has made them."""
     text = 'pause()\np = mapped(PAGE, RW, PRIVATE | ANON)\nsay(c.madvise(ctypes.c_void_p(p), ctypes.c_size_t(PAGE), 102))\npause()\nos._exit(0)'
     p = promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + PRELUDE + text], boundaries=True)
     try:
@@ -557,13 +557,9 @@ def guarded(y, on_host):
             assert y.move(pid, 'h2')[0] == 0, 'it does not leave'
         p.go(pid)
         pid = promises.at_pause(y, p)
-        y.send('fault agent guest-guards:1')
-        r, _, _, _, why = y.move(pid, 'h1')
-        y.send('fault agent -')
         if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 13):
             print('not tried, as this kernel guards no pages:')
             return
-        assert r == -errno.EPROTONOSUPPORT and 'guards pages' in why, f'{r} {why}'
         moves(y, pid)
         p.go(pid)
         assert p.finish(y.pump) == (0, b'0\n'), 'it does not end as it should'

@@ -75,8 +75,8 @@ CASES = {
     'shep-checkpoint': [], 'shep-go-back': [], 'shep-cut': [], 'shep-spill': [],
     # Or one that forks: family.py has them.
     'shep-fork': [], 'shep-birth': [], 'guest-fork': [], 'guest-track': [],
-    # One that guards pages: confined.py; that gets signals in its calls: signals.py.
-    'guest-guards': [], 'guest-answer': [],
+    # One that gets signals in its calls: signals.py.
+    'guest-answer': [],
     'guest-greet': [],  # needs a daemon: daemon-restart.sh
     'shep-lost': [],  # the process has ended: daemon-restart.sh has what its daemon makes of that
     'shep-fuse': [],  # no failure: direct.py makes NFS of FUSE by it

@@ -47,6 +47,7 @@ stranger() {
 	says "$1: a move there" 3 "$3" migrate "$job" n3
 	says "$1: a move from there" 3 "$4" on n3 godwit migrate "$other" n1
 	has "$1: godwit nodes says it" "$3" "$(on n1 godwit nodes --json)"
+	has "$1: also to people" "$3" "$(on n1 godwit nodes 2>&1)"
 	has "$1: godwit doctor says it" "$3" "$(on n1 godwit doctor 2>&1)"
 	is "$1: the job of n1 stays there" n1 "$(place n1 "$job")"
 	is "$1: that of n3 too" n3 "$(place n3 "$other")"
@@ -102,12 +103,12 @@ if on n2 timeout 120 python3 "$lib/control.py" --version 10.77.0.2 7117 >"$work/
 fi
 : >"$work/next"
 restart n3
-stranger version version "n3 speaks version 2 of the protocol and n1 version 1: install the same Godwit on both" \
-	"n1 speaks version 1 of the protocol and n3 version 2: install the same Godwit on both"
+stranger version version "n3 speaks version 3 of the protocol and n1 version 2, so they exchange nothing. Upgrade n1" \
+	"n1 speaks version 2 of the protocol and n3 version 3, so they exchange nothing. Upgrade n1"
 token=$(on n1 godwit token 2>/dev/null | grep -o 'gw1[^ ]*')
 rm -f "$dir"/n3/state/{ca,node}.{crt,key} "$dir/n3/state/peers.json"
 restart n3
-says "joining with another version" 3 "n3 version 2: install the same Godwit on both" on n3 godwit join "$token"
+says "joining with another version" 3 "n3 version 3, so they exchange nothing" on n3 godwit join "$token"
 
 echo "# the same version again, but another cluster"
 rm "$work/next"

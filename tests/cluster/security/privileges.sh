@@ -57,7 +57,7 @@ start joiner n2 "$python" -ISc 'import base64, socket, sys, time
 token = base64.urlsafe_b64decode(sys.argv[1][4:] + "==")
 while True:
     with socket.create_connection((token[2:2 + token[1]].decode(), 7117)) as s:
-        s.sendall(b"GODWIT\1J" + token[4 + token[1]:12 + token[1]])
+        s.sendall(b"GODWIT\2J" + token[4 + token[1]:12 + token[1]])
         s.recv(1)' "$(on n1 godwit token 2>/dev/null)"
 runs n1 godwit-courier root 2
 is "it has no key" "" "$(on n1 sh -c '"$0" -IS "$1" "$(pgrep -nx godwit-courier)" $2/ca.key $2/node.key' "$python" "$lib/find-keys.py" /run/godwit-state 2>&1)"

@@ -94,15 +94,6 @@ def taught_by_children(y: Yard) -> None:
             assert g('actions(range(36, 46))') == want and g.made_at_home()['rt_sigaction'] == children
 
 
-def older_host(y: Yard) -> None:
-    with guest(y) as g:
-        want = g('actions()')
-        y.send('fault agent guest-guards:1')
-        g.move('h1')
-        y.send('fault agent -')
-        assert g('actions()') == want and g.made_at_home()['rt_sigaction'] == len(want)
-
-
 def set_as_it_arrives(y: Yard) -> None:
     """One thread sets a handler while another takes the signal, whose default action an orphaned process group ignores."""
     def sent_until_home() -> bool:
@@ -120,7 +111,7 @@ def set_as_it_arrives(y: Yard) -> None:
             promises.wait_until('a call meets the signal, and brings it home', sent_until_home, 60, y.pump)
 
 
-CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, older_host, set_as_it_arrives)}
+CASES = {c.__name__.replace('_', '-'): c for c in (few_trips, changed, with_a_thread, taught_by_children, set_as_it_arrives)}
 
 
 def run(argv: list[str]) -> None:

@@ -278,19 +278,10 @@ say('done')
     'host-cannot': (1, 'agent guest-fork:1:error', 0, '7 [1] ECHILD\n7 2\n', [], None),
     'host-cannot-lend': (1, 'agent guest-fork:1:error', 0, '7 [1] ECHILD\n7 2\n', [], None),
     'old-kernel': (0, 'agent guest-track:1:error', 0, '7 [1] ECHILD\n7 2\n', [], None),
-    # Version 0.1.0 takes no process with shared memory. The deputy's mailbox, which home finds at an mmap(), is not the child's.
-    'old-host': (0, 'agent guest-guards:1:error,guest-guards:2:error', 0, '7\n', [], '''
-import mmap
-pause()
-for _ in range(20): os.getppid()
-m = mmap.mmap(os.open(sys.executable, os.O_RDONLY), 4096, mmap.MAP_PRIVATE, mmap.PROT_READ)
-say(end(child(lambda: 7)))
-'''),
     'home-cannot': (1, 'shepherd shep-fork:1:error', 0, '7 [1] ECHILD\n7 2\n', [], None),
     'pidfd': (0, None, 0, None, [], WITH_PIDFD),
     'pidfd-host-cannot': (1, 'agent guest-fork:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
     'pidfd-home-cannot': (1, 'shepherd shep-fork:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
-    'pidfd-old-host': (1, 'agent guest-guards:1:error', 0, 'True 7 1\n', [], WITH_PIDFD),
     'birth-fails': (0, 'shepherd shep-birth:1:error', 0, '-9 [1] ECHILD\n-9 2\n', [], None),
     'birth-killed': (0, 'shepherd shep-birth:1:kill', 0, '-9 [1] ECHILD\n-9 2\n', [], None),
     'host-killed': (0, 'agent guest-fork:1:kill', -9, '', [], None),

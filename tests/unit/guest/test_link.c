@@ -16,7 +16,6 @@
 #include "guest/task/abilities.h"
 #include "guest/signal/actions.h"
 #include "guest/move/arrive.h"
-#include "guest/task/barriers.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
 #include "guest/memory/file_pages.h"
@@ -78,8 +77,11 @@ int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struc
 	(void)e;
 	if (now.taken == now.n)
 		return 0;
+	static const uint8_t whole[] = {FREEZE_WHOLE};
+
 	*h = (struct wire_header){.type = now.types[now.taken++]};
-	*body = (const uint8_t *)"";
+	h->length = h->type == WIRE_FREEZE ? sizeof(whole) : 0;
+	*body = whole;
 	return 1;
 }
 
@@ -167,7 +169,6 @@ int unmapped_tell(struct agent *unused)
 }
 
 HANDLER(actions_told, "actions")
-HANDLER(fork_pidfd_told, "pidfd")
 HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
 HANDLER(spill_announce, "spilled")
@@ -187,14 +188,6 @@ HANDLER(arrive_go, "go")
 HANDLER(heartbeat_answer, "pong")
 HANDLER(heartbeat_set_patience, "patience")
 
-void barriers_begin(void)
-{
-}
-
-void unmapped_begin(void)
-{
-}
-
 void stats_waited(struct agent *a, uint64_t ns)
 {
 }
@@ -212,7 +205,7 @@ int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 	return 0;
 }
 
-void agent_freeze(struct agent *a, uint16_t how)
+void agent_freeze(struct agent *a, enum freeze_kind how)
 {
 	did("freeze");
 	a->freeze = how;
@@ -515,7 +508,7 @@ static void the_image_waits_for_threads_that_begin_or_end(void **state)
 	for (unsigned i = 0; i < THREAD_PHASE__MAX; i++) {
 		struct agent *a = running();
 
-		a->freeze = WIRE_FREEZE;
+		a->freeze = FREEZE_WHOLE;
 		a->threads[0]->t.stop = TRACEE_EVENT;
 		a->threads[0]->phase = i;
 		assert_int_equal(agent_next(a), next[i]);
@@ -548,7 +541,7 @@ static void the_image_waits_only_for_calls_that_home_has(void **state)
 	for (unsigned i = 0; i < CALL_PHASE__MAX; i++) {
 		struct agent *a = running();
 
-		a->freeze = WIRE_FREEZE;
+		a->freeze = FREEZE_WHOLE;
 		a->threads[0]->t.stop = TRACEE_EVENT;
 		a->threads[0]->call.phase = i;
 		assert_int_equal(agent_next(a), next[i]);
@@ -585,7 +578,7 @@ static void who_stands_is_looked_after_before_the_image(void **state)
 
 		a->young = &y;
 		a->stops = true;
-		a->freeze = WIRE_FREEZE;
+		a->freeze = FREEZE_WHOLE;
 		a->threads[0]->t.stop = TRACEE_EVENT;
 		assert_string_equal(after_event(a), expected[i]);
 		a->young = NULL;

@@ -145,7 +145,7 @@ static void drift_interrupts_those_that_wait(void **state)
 	futex_timeout_look(&g.a);
 	assert_int_equal(interrupted, 0);
 	ahead = -4 * MS;
-	g.a.freeze = WIRE_FREEZE;
+	g.a.freeze = FREEZE_WHOLE;
 	futex_timeout_look(&g.a);
 	g.a.freeze = 0;
 	g.a.b.head.stopped = true;

@@ -378,7 +378,7 @@ static void all_threads_stop_and_know_what_became_of_their_calls(void **state)
 	(void)state;
 	one.state = DEPUTY_BUSY;
 	two.call.phase = CALL_WAITS;
-	assert_int_equal(shepherd_freeze_guest(s, WIRE_FREEZE, &e), 0);
+	assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, &e), 0);
 	assert_string_equal(now.did, "FREEZE settle answer stop give-back");
 	assert_true(shepherd_moves(s));
 }
@@ -392,7 +392,7 @@ static void a_thread_that_does_not_stop_keeps_the_process_away(void **state)
 	(void)state;
 	two.state = DEPUTY_BUSY;
 	now.stuck = &two;
-	assert_int_equal(shepherd_freeze_guest(s, WIRE_FREEZE, &e), -ETIMEDOUT);
+	assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, &e), -ETIMEDOUT);
 	assert_string_equal(now.did, "FREEZE stop stuck RESUME idle");
 	assert_string_equal(e.text, "it cannot be interrupted");
 	assert_false(shepherd_moves(s));
@@ -410,7 +410,7 @@ static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 		struct shepherd *s = away();
 
 		one.state = i;
-		assert_int_equal(shepherd_freeze_guest(s, WIRE_FREEZE, NULL), 0);
+		assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, NULL), 0);
 		assert_int_equal(strstr(now.did, "settle") != NULL, settled[i]);
 	}
 }

@@ -426,7 +426,7 @@ static void a_group_without_its_controller_is_told(void **state)
 	assert_int_equal(rmdir(above), 0);
 }
 
-/* The same for the group of a job, whose name the daemon has sent (LAUNCH_LIMIT). */
+/* The same for the group of a job, whose name the daemon has sent (LAUNCH_BOUND). */
 static void a_job_has_a_threaded_group_with_its_limit(void **state)
 {
 	static const char *const files[][2] = {{"cgroup.subtree_control", "+cpu"},

@@ -71,7 +71,7 @@ static void yard_close(struct yard *y)
 
 static void answer(struct yard *y, int fd)
 {
-	struct wire_helper_where where = {.address = wire_str("127.0.0.1"), .port = y->port};
+	struct wire_helper_where where = {.heard = true, .address = wire_str("127.0.0.1"), .port = y->port};
 	struct wire_helper_again m;
 	struct buf b;
 	uint8_t msg[200];
@@ -86,10 +86,6 @@ static void answer(struct yard *y, int fd)
 		(void)close(y->asks[guest]);
 	y->asks[guest] = fd;
 	buf_init(&b, 0);
-	assert_int_equal(wire_peer_pong_encode(&(struct wire_peer_pong){0}, &b), 0);
-	if (!guest)
-		assert_int_equal(sock_send_fd(fd, buf_head(&b), b.len, -1), b.len);
-	buf_clear(&b);
 	assert_int_equal(wire_helper_where_encode(&where, &b), 0);
 	if (!guest)
 		assert_int_equal(sock_send_fd(fd, buf_head(&b), b.len, -1), b.len);

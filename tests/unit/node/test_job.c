@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a job may use (PEER_JOB, LAUNCH_LIMIT): directories stand for control groups of both versions. */
+/* What a job may use (PEER_JOB, LAUNCH_BOUND): directories stand for control groups of both versions. */
 #include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>

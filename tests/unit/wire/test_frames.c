@@ -58,7 +58,7 @@ static void header_refuses_what_is_not_in_the_table(void **state)
 static void preamble_refuses_strangers(void **state)
 {
 	const struct wire_preamble p = {.version = WIRE_PROTOCOL, .kind = WIRE_KIND_LINK, .id = 0x1122334455667788};
-	static const uint8_t wanted[] = {'G',  'O',  'D',  'W',  'I',  'T',  1,    'L',
+	static const uint8_t wanted[] = {'G',  'O',  'D',  'W',  'I',  'T',  2,    'L',
 					 0x88, 0x77, 0x66, 0x55, 0x44, 0x33, 0x22, 0x11};
 	uint8_t b[WIRE_PREAMBLE_SIZE];
 	struct wire_preamble ret;
@@ -75,9 +75,9 @@ static void preamble_refuses_strangers(void **state)
 	assert_int_equal(wire_preamble_decode(b, &ret), 0);
 	b[7] = 'X';
 	assert_int_equal(wire_preamble_decode(b, &ret), -EPROTO);
-	b[6] = 2;
+	b[6] = 1;
 	assert_int_equal(wire_preamble_decode(b, &ret), -EPROTONOSUPPORT);
-	assert_int_equal(ret.version, 2);
+	assert_int_equal(ret.version, 1);
 	b[0] = 'S';
 	assert_int_equal(wire_preamble_decode(b, &ret), -EPROTO);
 }

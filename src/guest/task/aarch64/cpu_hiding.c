@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
-int cpu_hiding_told(const uint8_t *body, size_t n)
+int cpu_hiding_configure(struct wire_bytes features)
 {
-	return -EPROTO;
+	return features.len ? -EPROTO : 0;
 }
 
 int cpu_hiding_prepare(struct agent *a, struct err *e)

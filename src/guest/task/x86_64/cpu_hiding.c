@@ -17,14 +17,11 @@
 
 static struct cpu_features shown; /* n is 0: all are. Children of the guest, and their agents, have the same home */
 
-int cpu_hiding_told(const uint8_t *body, size_t n)
+int cpu_hiding_configure(struct wire_bytes features)
 {
-	struct wire_helper_hide_cpu m;
-	int r = wire_helper_hide_cpu_decode(&m, body, n);
-
-	if (r == 0)
-		cpu_features_take(&shown, m.cpu_features.data, m.cpu_features.len);
-	return r;
+	if (features.len)
+		cpu_features_take(&shown, features.data, features.len);
+	return 0;
 }
 
 int cpu_hiding_prepare(struct agent *a, struct err *e)
