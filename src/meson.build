@@ -19,7 +19,13 @@ foreach name, parts : programs
     install_dir : places.get(name, helpers_dir))}
 endforeach
 # godwit make has it loaded into make, which knows nothing of sanitizers.
-shared_library('godwit-make', 'exec/preload.c', 'exec/fresh.c', 'exec/make.c', 'exec/make_rule.c', 'exec/make_tools.c', install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',
+make_library = shared_library('godwit-make', 'exec/preload.c', 'exec/fresh.c', 'exec/make.c', 'exec/make_rule.c', 'exec/make_tools.c', install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',
   gnu_symbol_visibility : 'hidden', override_options : ['b_sanitize=none'])
+# The target `programs` is the whole product, without the tests.
+everything = [make_library]
+foreach name, program : built
+  everything += program
+endforeach
+alias_target('programs', everything)
 configure_file(input : 'cli/admin/enrol.sh', output : 'godwit-enrol', copy : true, install : true, install_mode : 'rwxr-xr-x',
   install_dir : helpers_dir)

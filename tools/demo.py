@@ -22,9 +22,9 @@ import time
 from collections.abc import Callable
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-PROGRAMS = ('godwit', 'godwitd', 'godwit-keys', 'godwit-courier', 'godwit-launcher', 'godwit-gate', 'godwit-shepherd', 'godwit-agent')
 NODES = 3
 STEP_SECONDS = 300  # deadline of a step
+BUILD_SECONDS = 1800
 LINE_SECONDS = 2    # between two lines of the view; while nothing can move, longer
 QUIET_SECONDS = 10
 
@@ -100,15 +100,15 @@ def step(text, work):
     return result
 
 
-def call(command, **more):
+def call(command, seconds=STEP_SECONDS, **more):
     """Runs a command whose output is of interest only if it fails."""
     try:
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              timeout=STEP_SECONDS, start_new_session=True, check=False, **more)
+                              timeout=seconds, start_new_session=True, check=False, **more)
     except OSError as e:
         raise Trouble(f'{command[0]} cannot be started: {e.strerror}') from e
     except subprocess.TimeoutExpired as e:
-        raise Trouble(f'no end of "{" ".join(command)}" after {STEP_SECONDS} s') from e
+        raise Trouble(f'no end of "{" ".join(command)}" after {seconds} s') from e
     if done.returncode:
         raise Trouble(f'"{" ".join(command)}" failed:\n{done.stdout}')
     return done.stdout
@@ -120,7 +120,7 @@ def build():
     if not os.path.exists(os.path.join(directory, 'build.ninja')):
         # Without the tests, which ./check adds to the same directory when it is run.
         call(['meson', 'setup', '-Dtests=false', directory, TOP])
-    call(['ninja', '-C', directory] + ['src/' + p for p in PROGRAMS])
+    call(['ninja', '-C', directory, 'programs'], BUILD_SECONDS)
     return os.path.join(directory, 'src')
 
 
