@@ -2,27 +2,45 @@
 /* See text.h. */
 #include "text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <iconv.h>
+#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
+#include <wchar.h>
 #include "cleanup.h"
 #include "file.h"
 
-/* UTF-16 with its mark to UTF-8, which is at most half as long again. */
-static int from_utf16(const char *bytes, size_t n, char *out, size_t cap, size_t *ret_n, struct err *e)
+constexpr char32_t UNICODE_LAST = 0x10ffff;
+constexpr size_t UTF8_LONGEST = 4;
+
+/* Returns the length of the result, or -errno. */
+static ssize_t to_utf8(const char *encoding, const char *bytes, size_t n, char *out, size_t cap)
 {
-	iconv_t cd = iconv_open("UTF-8", "UTF-16");
+	iconv_t cd = iconv_open("UTF-8", encoding);
 	char *in = (char *)(uintptr_t)bytes, *end = out;
 	size_t r;
 
 	if (cd == (iconv_t)-1)
-		return err_set(e, -ENOTSUP, "it is in UTF-16, which cannot be read here; save it as UTF-8");
+		return -ENOTSUP;
 	r = iconv(cd, &in, &n, &end, &cap);
 	(void)iconv_close(cd);
-	if (r == (size_t)-1)
-		return err_set(e, -EILSEQ, "it is in UTF-16, and damaged; save it as UTF-8");
-	*ret_n = (size_t)(end - out);
+	return r == (size_t)-1 ? -EILSEQ : end - out;
+}
+
+/* UTF-16 with its mark to UTF-8, which is at most half as long again. The C library has UCS-2 built in. Only surrogates
+ * need its module for UTF-16, which a static program may be unable to load. */
+static int from_utf16(const char *bytes, size_t n, char *out, size_t cap, size_t *ret_n, struct err *e)
+{
+	ssize_t r = to_utf8(bytes[0] == '\xff' ? "UCS-2LE" : "UCS-2BE", bytes, n, out, cap);
+
+	if (r < 0)
+		r = to_utf8("UTF-16", bytes, n, out, cap);
+	if (r < 0)
+		return err_set(e, (int)r, "it is in UTF-16, %s; save it as UTF-8",
+			       r == -ENOTSUP ? "which cannot be read here" : "and damaged");
+	*ret_n = (size_t)r;
 	return 0;
 }
 
@@ -98,6 +116,22 @@ size_t text_without_comment(const char *line, size_t n)
 	return i;
 }
 
+int text_decode_ascii(const char *bytes, size_t n, char **ret, struct err *e)
+{
+	size_t mark = n >= 2 && (!bytes[0] || !bytes[1]) ? 2 : 0; /* of UTF-16, which it lacks */
+	_cleanup_free_ char *marked = malloc(mark + n + 1);
+
+	if (!marked)
+		return err_set(e, -ENOMEM, "out of memory");
+	memcpy(marked, mark && bytes[0] ? "\xff\xfe" : "\xfe\xff", mark);
+	memcpy(marked + mark, bytes, n);
+	if (text_decode(marked, mark + n, ret, e) < 0)
+		return e->code;
+	for (char *p = *ret; *p; p++)
+		*p = isascii(*p) ? *p : ' ';
+	return 0;
+}
+
 int text_read(const char *path, size_t max, char **ret, struct err *e)
 {
 	_cleanup_free_ char *bytes = NULL;
@@ -105,6 +139,75 @@ int text_read(const char *path, size_t max, char **ret, struct err *e)
 	int r = file_read_all(path, max, &bytes, &n);
 
 	return r < 0 ? err_set(e, r, "it cannot be read: %s", strerror(-r)) : text_decode(bytes, n, ret, e);
+}
+
+/* Unlike mbrtoc32(), this conversion needs no locale, and the C library has it built in. */
+char32_t text_next(const char **p)
+{
+	static thread_local iconv_t cd = (iconv_t)-1;
+	wchar_t c = 0;
+	char *in = (char *)(uintptr_t)*p, *out = (char *)&c;
+	size_t n = strnlen(in, UTF8_LONGEST), cap = sizeof(c);
+
+	if (isascii(*in))
+		return (char32_t)*(*p)++;
+	if (cd == (iconv_t)-1)
+		cd = iconv_open("WCHAR_T", "UTF-8");
+	if (cd != (iconv_t)-1)
+		(void)iconv(cd, &in, &n, &out, &cap); /* it stops after one character, for lack of room */
+	if (cap || (char32_t)c > UNICODE_LAST) {
+		(*p)++;
+		return '?';
+	}
+	*p = in;
+	return (char32_t)c;
+}
+
+/* The locale C.UTF-8 comes with the C library. Without it, the program's own locale has to do. */
+unsigned text_char_width(char32_t c)
+{
+	static thread_local locale_t utf8;
+	locale_t before;
+	int columns;
+
+	if (isascii((int)c))
+		return 1;
+	if (!utf8)
+		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr) ?: LC_GLOBAL_LOCALE;
+	before = uselocale(utf8);
+	columns = wcwidth((wchar_t)c);
+	(void)uselocale(before);
+	return columns < 0 ? 1 : (unsigned)columns;
+}
+
+size_t text_width(const char *text)
+{
+	size_t columns = 0;
+
+	while (*text)
+		columns += text_char_width(text_next(&text));
+	return columns;
+}
+
+size_t text_fitting(const char *text, size_t columns)
+{
+	const char *p = text, *end = text;
+
+	for (size_t used = 0; *p && (used += text_char_width(text_next(&p))) <= columns;)
+		end = p;
+	return (size_t)(end - text);
+}
+
+char *text_repair(char *text)
+{
+	for (const char *p = text; *p;) {
+		size_t at = (size_t)(p - text);
+		char32_t c = text_next(&p);
+
+		if (c == '?' || c < ' ' || c == 0x7f)
+			text[at] = '?';
+	}
+	return text;
 }
 
 size_t text_control(const char *text)

@@ -72,16 +72,6 @@ static int parse(const char *p, struct key *ret)
 	return *skip_comments(p) ? -EINVAL : 0;
 }
 
-void key_make_ascii(char *text, size_t n)
-{
-	char *to = text;
-
-	for (size_t i = 0; i < n; i++)
-		if (text[i])
-			*to++ = text[i] & 0x80 ? ' ' : text[i];
-	*to = '\0';
-}
-
 int key_parse(const char *text, struct key *ret, struct err *e)
 {
 	static const char first[] = "godwit-client-1", family[] = "godwit-client-";

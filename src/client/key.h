@@ -21,8 +21,5 @@ struct key {
 
 /* 0 or -EINVAL; blanks around the line do no harm, and lines that begin with # are passed over. */
 int key_parse(const char *text, struct key *ret, struct err *e) _must_check_;
-/* In place, for n bytes in a buffer of n + 1. A key is ASCII, whatever an editor has made of it: UTF-16, a byte-order
- * mark, blanks that do not break. */
-void key_make_ascii(char *text, size_t n);
 
 #endif

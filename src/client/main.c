@@ -131,7 +131,6 @@ static int read_key(struct options *p, struct err *e)
 	r = sys_read_secret(path, text, sizeof(text), e);
 	if (r < 0)
 		return r;
-	key_make_ascii(text, (size_t)r);
 	r = key_parse(text, &p->orders.key, e) < 0 ? err_prefix(e, "%.200s", path) : 0;
 	memset(text, 0, sizeof(text));
 	return r;

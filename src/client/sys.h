@@ -32,7 +32,8 @@ struct sys_wait {
 
 int sys_begin(struct err *e) _must_check_;
 uint64_t sys_ms(void); /* monotonic */
-/* The content of a file of at most cap - 1 bytes, which nobody else may read. Its length, or -errno with e */
+/* Reads a file of at most cap - 1 bytes, which nobody else may read, as a string of ASCII, however an editor has saved
+ * it. Returns 0, or -errno with e. */
 int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e) _must_check_;
 /* Where the key is when nobody says it. */
 int sys_key_path(char *buf, size_t cap) _must_check_;

@@ -19,6 +19,7 @@
 #include <termios.h>
 #include <time.h>
 #include <unistd.h>
+#include "../base/text.h"
 
 #define SMALL 512 /* _POSIX_PIPE_BUF: what a pipe takes whole when poll(2) says that there is room */
 #define BACKGROUND_MS 500
@@ -77,6 +78,7 @@ uint64_t sys_ms(void)
 int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+	_cleanup_free_ char *text = nullptr;
 	struct stat st;
 	ssize_t n;
 
@@ -87,7 +89,11 @@ int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e)
 	n = read(fd, buf, cap - 1);
 	if (n < 0)
 		return err_set(e, -errno, "%s cannot be read: %s", path, strerror(errno));
-	return (int)n;
+	if (text_decode_ascii(buf, (size_t)n, &text, e) < 0)
+		return err_prefix(e, "%.200s", path);
+	(void)snprintf(buf, cap, "%s", text);
+	explicit_bzero(text, strlen(text));
+	return 0;
 }
 
 int sys_key_path(char *buf, size_t cap)

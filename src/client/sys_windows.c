@@ -107,13 +107,17 @@ uint64_t sys_ms(void)
 int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e)
 {
 	FILE *f = fopen(path, "rb");
-	size_t n;
+	size_t n = 0;
 
 	if (!f)
 		return err_set(e, -errno, "%s cannot be read: %s", path, strerror(errno));
-	n = fread(buf, 1, cap - 1, f);
+	/* Windows has no iconv. A key is ASCII, so all other bytes are those of a mark, a blank or a comment. */
+	for (int c; n + 1 < cap && (c = getc(f)) != EOF;)
+		if (c)
+			buf[n++] = c < 0x80 ? (char)c : ' ';
+	buf[n] = '\0';
 	(void)fclose(f);
-	return (int)n;
+	return 0;
 }
 
 int sys_key_path(char *buf, size_t cap)

@@ -46,17 +46,6 @@ static void leave_notes(const char *run, pid_t pid, const struct err *loss)
 	}
 }
 
-/* JSON takes no bytes that are not UTF-8. */
-static json_t *json_of(char *text)
-{
-	json_t *whole = json_string(text);
-
-	for (char *p = text; !whole && *p; p++)
-		if ((unsigned char)*p >= 0x80)
-			*p = '?';
-	return whole ? whole : json_string(text);
-}
-
 static void describe(const struct file *f, char *ret, size_t cap)
 {
 	char path[PATH_MAX + 1];
@@ -102,8 +91,8 @@ void loss_tell(struct call *c)
 	if (!ask_daemon(c->tree->loop, c->tree->run, 0, "WritesLost",
 			json_pack("{s:i, s:I, s:I, s:I, s:o, s:o}", "pid", pid, "parent",
 				  (json_int_t)status_of(pid, "PPid"), "session", (json_int_t)status_of(pid, "NSsid"),
-				  "uid", (json_int_t)f->remote->uid, "command", json_of(name), "why",
-				  json_of(loss.text)),
+				  "uid", (json_int_t)f->remote->uid, "command", json_string(text_repair(name)), "why",
+				  json_string(text_repair(loss.text))),
 			ASK_SECONDS, told, c, &e))
 		told(c, NULL, &e);
 }

@@ -8,6 +8,7 @@
 #include "token_text.h"
 
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,8 +16,6 @@
 
 #define PREFIX "gw1."
 #define BYTES_MAX 512
-
-static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 int64_t token_now(void)
 {
@@ -53,64 +52,36 @@ static uint64_t take_integer(const uint8_t **p, unsigned bytes)
 	return v;
 }
 
-/* The last digit is filled up with zero bits. */
-static size_t to_text(const uint8_t *p, size_t n, char *buf, size_t cap)
+/* OpenSSL knows only plain base64, which has two other digits than base64url. */
+static void exchange_digits(char *text)
 {
-	uint32_t acc = 0;
-	unsigned bits = 0;
-	size_t i, k = 0;
+	static const char from[] = "+/-_", to[] = "-_+/";
 
-	for (i = 0; i < n; i++) {
-		acc = acc << 8 | p[i];
-		for (bits += 8; bits >= 6 && k < cap;) {
-			bits -= 6;
-			buf[k++] = digits[acc >> bits & 63];
-		}
+	while ((text = strpbrk(text, from))) {
+		*text = to[strchr(from, *text) - from];
+		text++;
 	}
-	if (bits && k < cap)
-		buf[k++] = digits[acc << (6 - bits) & 63];
-	return k;
 }
 
-/* Bytes decoded, or -1: a character that does not belong there, or too much. */
-static int from_text(const char *s, uint8_t *buf, size_t cap)
+/* Returns the number of bytes, or -1 if the text is no base64url without padding. */
+static int from_text(const char *text, size_t len, uint8_t bytes[static TOKEN_TEXT_MAX])
 {
-	uint32_t acc = 0;
-	unsigned bits = 0;
-	const char *d;
-	size_t k = 0;
+	char padded[TOKEN_TEXT_MAX + 4];
+	int padding = (int)(-len % 4), n;
 
-	for (; *s; s++) {
-		d = strchr(digits, *s);
-		if (!d || k >= cap)
-			return -1;
-		acc = acc << 6 | (uint32_t)(d - digits);
-		bits += 6;
-		if (bits >= 8) {
-			bits -= 8;
-			buf[k++] = (uint8_t)(acc >> bits);
-		}
-	}
-	return (int)k;
-}
-
-static int hex_to_bytes(const char *hex, uint8_t *ret, size_t n)
-{
-	unsigned v;
-	size_t i;
-
-	for (i = 0; i < n; i++) {
-		if (sscanf(hex + 2 * i, "%2x", &v) != 1)
-			return -EINVAL;
-		ret[i] = (uint8_t)v;
-	}
-	return 0;
+	if (memchr(text, '=', len))
+		return -1;
+	n = snprintf(padded, sizeof(padded), "%.*s%.*s", (int)len, text, padding, "===");
+	exchange_digits(padded);
+	n = EVP_DecodeBlock(bytes, (const uint8_t *)padded, n);
+	explicit_bzero(padded, sizeof(padded));
+	return n < padding ? -1 : n - padding;
 }
 
 int token_encode(const struct token_text *t, char *buf, size_t cap)
 {
 	uint8_t bytes[BYTES_MAX], *p = bytes;
-	size_t n, k;
+	size_t n;
 	unsigned i;
 
 	*p++ = (uint8_t)t->n_addresses;
@@ -124,16 +95,17 @@ int token_encode(const struct token_text *t, char *buf, size_t cap)
 	p = put_integer(p, t->id, 8);
 	memcpy(p, t->secret, sizeof(t->secret));
 	p += sizeof(t->secret);
-	if (strlen(t->fingerprint) != 64 || hex_to_bytes(t->fingerprint, p, 32) < 0)
+	if (strlen(t->fingerprint) != 64 || !OPENSSL_hexstr2buf_ex(p, 32, nullptr, t->fingerprint, '\0'))
 		return -EINVAL;
 	p = put_integer(p + 32, (uint64_t)t->expires, 8);
 	p = put_integer(p, fnv_hash(bytes, (size_t)(p - bytes)), 4);
 	n = (size_t)(p - bytes);
-	if (cap < sizeof(PREFIX) + (n * 8 + 5) / 6)
+	if (cap < sizeof(PREFIX) + (n + 2) / 3 * 4)
 		return -ENOBUFS;
-	memcpy(buf, PREFIX, sizeof(PREFIX) - 1);
-	k = to_text(bytes, n, buf + sizeof(PREFIX) - 1, cap - sizeof(PREFIX));
-	buf[sizeof(PREFIX) - 1 + k] = '\0';
+	buf = stpcpy(buf, PREFIX);
+	(void)EVP_EncodeBlock((uint8_t *)buf, bytes, (int)n);
+	buf[strcspn(buf, "=")] = '\0';
+	exchange_digits(buf);
 	explicit_bzero(bytes, sizeof(bytes));
 	return 0;
 }
@@ -173,7 +145,7 @@ static bool parse_token(const uint8_t *p, size_t n, struct token_text *ret)
 int token_decode(const char *text, struct token_text *ret, struct err *e)
 {
 	struct token_text t = {.n_addresses = 0};
-	uint8_t bytes[BYTES_MAX];
+	uint8_t bytes[TOKEN_TEXT_MAX];
 	const uint8_t *check = bytes;
 	size_t len;
 	int n;
@@ -184,11 +156,7 @@ int token_decode(const char *text, struct token_text *ret, struct err *e)
 		return err_set(e, -EINVAL, "this is no token of Godwit: it does not begin with " PREFIX);
 	if (len >= TOKEN_TEXT_MAX || text[len + strspn(text + len, " \t\r\n")])
 		return err_set(e, -EINVAL, "the token is damaged: copy it whole, as one line");
-	char copy[TOKEN_TEXT_MAX];
-
-	memcpy(copy, text + sizeof(PREFIX) - 1, len - (sizeof(PREFIX) - 1));
-	copy[len - (sizeof(PREFIX) - 1)] = '\0';
-	n = from_text(copy, bytes, sizeof(bytes));
+	n = from_text(text + strlen(PREFIX), len - strlen(PREFIX), bytes);
 	if (n >= 5)
 		check += n - 4;
 	if (n < 5 || take_integer(&check, 4) != fnv_hash(bytes, (size_t)n - 4) ||

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <termios.h>
 #include <unistd.h>
+#include "base/text.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "membership.h"
@@ -12,17 +13,31 @@
 
 #define JOIN_SECONDS 60 /* longer than the daemon tries */
 
-/* The first line with text. A token is ASCII, so other bytes are those of a byte-order mark or of UTF-16. */
+/* Reads the first line with text, however it was saved, and does not wait for the end of the input. Returns its length.
+ */
 static size_t read_line(char *buf, size_t cap)
 {
+	char bytes[4 * TOKEN_LINE_MAX];
 	size_t n = 0;
-	int c;
 
-	while (n + 1 < cap && (c = getchar()) != EOF && !(n && (c == '\n' || c == '\r')))
-		if (c > 0 && c < 0x80 && (n || c > ' '))
-			buf[n++] = (char)c;
-	buf[n] = '\0';
-	return n;
+	for (bool done = false; !done;) {
+		_cleanup_free_ char *text = nullptr;
+		struct err e = {0};
+		int c = getchar();
+		const char *line;
+
+		if (c != EOF)
+			bytes[n++] = (char)c;
+		done = c == EOF || n == sizeof(bytes);
+		if (text_decode_ascii(bytes, n, &text, &e) < 0) /* half a character may have come so far */
+			continue;
+		line = text + strspn(text, " \t\n");
+		if (done || strchr(line, '\n')) {
+			(void)snprintf(buf, cap, "%.*s", (int)strcspn(line, "\n"), line);
+			return strlen(buf);
+		}
+	}
+	return 0;
 }
 
 static struct termios terminal; /* as it was before the prompt */
@@ -85,7 +100,7 @@ int verb_join(struct cli *cx)
 			    stderr);
 	params = membership_params(cx, &e);
 	if (params)
-		(void)json_object_set_new(params, "token", json_string(token));
+		(void)json_object_set_new(params, "token", json_string(text_repair(token)));
 	if (!params || client_ask(cx->at, "Join", params, JOIN_SECONDS, &reply, &e) < 0)
 		return cli_fail(&e);
 	if (cli_given(cx, "json")) {

@@ -46,27 +46,10 @@ void out_table_release(struct out_table *t)
 	t->rows = t->cap = 0;
 }
 
-/* Columns that a string takes on the terminal: characters of UTF-8, taken as one column each. */
-static size_t width_of(const char *s)
+/* A cell is missing if memory has run out. */
+static size_t width_of(const char *cell)
 {
-	size_t n = 0;
-
-	for (; s && *s; s++)
-		n += ((unsigned char)*s & 0xc0) != 0x80;
-	return n;
-}
-
-/* Bytes of the first `columns` characters. */
-static size_t bytes_of(const char *s, size_t columns)
-{
-	const char *p = s;
-
-	while (*p && (columns || ((unsigned char)*p & 0xc0) == 0x80)) {
-		if (((unsigned char)*p & 0xc0) != 0x80)
-			columns--;
-		p++;
-	}
-	return (size_t)(p - s);
+	return cell ? text_width(cell) : 0;
 }
 
 static void print_line(const struct out_table *t, FILE *f, const size_t *widths, size_t row, bool heading)
@@ -83,7 +66,7 @@ static void print_line(const struct out_table *t, FILE *f, const size_t *widths,
 		if (t->columns[i].right)
 			column += (size_t)fprintf(f, "%*s", (int)pad, "");
 		if (i + 1 == t->n && limit && column + w > limit)
-			(void)fprintf(f, "%.*s", (int)bytes_of(cell, limit > column ? limit - column : 0), cell);
+			(void)fprintf(f, "%.*s", (int)text_fitting(cell, limit > column ? limit - column : 0), cell);
 		else
 			(void)fprintf(f, "%s", cell);
 		column += w;
@@ -196,15 +179,10 @@ static void dump(const json_t *j, size_t flags)
 	_cleanup_free_ char *text = json_dumps(j, flags);
 
 	for (const char *p = text; p && *p;) {
-		size_t n = text_control(p);
-
-		if (n == 2)
-			(void)printf("\\u%04X", (unsigned char)p[1]);
-		else if (n == 3)
-			(void)printf("\\u%04X", 0x2000 | (p[1] & 0x3f) << 6 | (p[2] & 0x3f));
+		if (text_control(p) > 1)
+			(void)printf("\\u%04X", (unsigned)text_next(&p));
 		else
-			(void)putchar(*p);
-		p += n ? n : 1;
+			(void)putchar(*p++);
 	}
 	(void)putchar('\n');
 }

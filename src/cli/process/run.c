@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 #include "base/family_mark.h"
+#include "base/text.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
@@ -21,18 +22,12 @@
 /* As it was typed, for the history; bytes that are no UTF-8 become '?'. */
 static json_t *command_line(char **argv)
 {
-	json_t *v = NULL;
-	char text[256];
+	char text[256] = "";
 	size_t n = 0;
 
 	for (; *argv && n < sizeof(text); argv++)
 		n += (size_t)snprintf(text + n, sizeof(text) - n, "%s%s", n ? " " : "", *argv);
-	n = strlen(text);
-	for (size_t cut = 0; !v && cut < 4 && cut <= n; cut++) /* the last character may be there in part */
-		v = json_stringn(text, n - cut);
-	for (size_t i = 0; !v && i < n; i++)
-		text[i] = (char)(text[i] & 0x80 ? '?' : text[i]);
-	return v ? v : json_stringn(text, n);
+	return json_string(text_repair(text));
 }
 
 static json_t *register_params(struct cli *cx, uint64_t patience, pid_t lost)

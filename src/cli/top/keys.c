@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/text.h"
 #include "live.h"
 
 #define REST_MS 5000 /* after an arrow key rows keep their places */
@@ -154,11 +155,13 @@ static void key_list(struct live *l, int key)
 	}
 }
 
-static void drop_last_character(char *text, size_t n)
+static void drop_last_character(char *text)
 {
-	while (n && ((unsigned char)text[--n] & 0xc0) == 0x80)
-		;
-	text[n] = '\0';
+	size_t last = 0;
+
+	for (const char *p = text; *p; (void)text_next(&p))
+		last = (size_t)(p - text);
+	text[last] = '\0';
 }
 
 static void key_filter(struct live *l, int key)
@@ -168,7 +171,7 @@ static void key_filter(struct live *l, int key)
 	if (key == 27)
 		l->t.filter[0] = '\0';
 	else if (key == KEY_BACKSPACE || key == 127 || key == 8)
-		drop_last_character(l->t.filter, n);
+		drop_last_character(l->t.filter);
 	else if (key >= ' ' && key < 256 && key != 127 && n + 1 < sizeof(l->t.filter))
 		(void)snprintf(l->t.filter + n, 2, "%c", key);
 	if (key == 27 || key == '\n' || key == KEY_ENTER)

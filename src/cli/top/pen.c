@@ -3,31 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include "base/text.h"
 #include "cli/core/out.h"
 #include "pen.h"
-
-/* The next character of UTF-8; what is none is '?'. */
-static wchar_t next_char(const char **s)
-{
-	const unsigned char *p = (const unsigned char *)*s;
-	int more = *p < 0x80 ? 0 : *p >= 0xf0 && *p < 0xf5 ? 3 : *p >= 0xe0 ? 2 : *p >= 0xc2 ? 1 : -1;
-	uint32_t c = more <= 0 ? *p : *p & (0x3fU >> more);
-
-	(*s)++;
-	for (int i = 1; i <= more; i++, (*s)++) {
-		if ((p[i] & 0xc0) != 0x80)
-			return '?';
-		c = c << 6 | (p[i] & 0x3f);
-	}
-	return more < 0 || c < ' ' || (c >= 0x7f && c < 0xa0) ? '?' : (wchar_t)c;
-}
-
-static int char_width(wchar_t c)
-{
-	int w = c < 0x7f ? 1 : wcwidth(c);
-
-	return w < 0 ? 1 : w; /* a locale without UTF-8 knows none of them */
-}
 
 const char *top_clock(double seconds, char buf[static TOP_CLOCK_MAX])
 {
@@ -41,21 +19,13 @@ const char *top_clock(double seconds, char buf[static TOP_CLOCK_MAX])
 
 int top_width(const char *s)
 {
-	int w = 0;
-
-	while (*s)
-		w += char_width(next_char(&s));
-	return w;
+	return (int)text_width(s);
 }
 
 /* Bytes of the longest beginning that takes at most w columns. */
 size_t pen_fits(const char *s, int w)
 {
-	const char *p = s, *last = s;
-
-	while (*p && (w -= char_width(next_char(&p))) >= 0)
-		last = p;
-	return (size_t)(last - s);
+	return w < 0 ? 0 : text_fitting(s, (size_t)w);
 }
 
 const char *top_fit(const char *s, int w, bool end, bool ascii, char *buf, size_t cap)
@@ -71,7 +41,7 @@ const char *top_fit(const char *s, int w, bool end, bool ascii, char *buf, size_
 	front = pen_fits(s, left - behind);
 	tail = s + pen_fits(s, all - behind);
 	while (top_width(tail) > behind)
-		(void)next_char(&tail);
+		(void)text_next(&tail);
 	(void)snprintf(buf, cap, "%.*s%s%s", (int)front, s, dots, tail);
 	return buf;
 }
@@ -107,16 +77,18 @@ int pen_put_until(struct pen *p, int y, int x, int until, enum top_look look, co
 {
 	until = until < p->s->w ? until : p->s->w;
 	while (*text) {
-		wchar_t c = next_char(&text);
-		int w = char_width(c);
+		wchar_t c = (wchar_t)text_next(&text);
+		int w = (int)text_char_width((char32_t)c);
 
+		if (c < ' ' || (c >= 0x7f && c < 0xa0))
+			c = '?';
 		if (x + w > until)
 			break;
 		if (w == 0)
 			continue;
 		pen_cell(p->s, y, x, p->t->ascii && c >= 0x7f ? plain(c) : c, look);
 		if (w == 2)
-			pen_cell(p->s, y, x + 1, 0, look);
+			pen_cell(p->s, y, x + 1, p->t->ascii ? '?' : 0, look);
 		x += w;
 	}
 	return x;

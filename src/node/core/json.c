@@ -8,46 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/cleanup.h"
+#include "base/text.h"
 #include "wire/reasons.h"
-
-/* Length of the UTF-8 sequence at s, 0 when there is none. Jansson itself refuses overlong forms and surrogates. */
-static size_t utf8_length(const unsigned char *s)
-{
-	size_t n = *s < 0x20 || *s == 0x7f ? 0
-		   : *s < 0x80             ? 1
-		   : *s < 0xc2             ? 0
-		   : *s < 0xe0             ? 2
-		   : *s < 0xf0             ? 3
-		   : *s < 0xf5             ? 4
-					   : 0;
-	size_t i;
-
-	for (i = 1; i < n; i++)
-		if ((s[i] & 0xc0) != 0x80)
-			return 0;
-	return n;
-}
 
 json_t *json_text(const char *s)
 {
 	_cleanup_free_ char *copy = strdup(s);
-	json_t *v;
-	size_t i, n;
 
-	if (!copy)
-		return NULL;
-	for (i = 0; copy[i]; i += n ? n : 1) {
-		n = utf8_length((const unsigned char *)copy + i);
-		if (!n)
-			copy[i] = '?';
-	}
-	v = json_string(copy);
-	if (v)
-		return v;
-	for (i = 0; copy[i]; i++)
-		if ((unsigned char)copy[i] >= 0x80)
-			copy[i] = '?';
-	return json_string(copy);
+	return copy ? json_string(text_repair(copy)) : nullptr;
 }
 
 void json_get_text(const json_t *obj, const char *name, char *dst, size_t cap)

@@ -50,6 +50,16 @@ static void what_goes_in_comes_out(void **state)
 	}
 }
 
+static void the_text_is_base64url(void **state)
+{
+	struct token_text t = sample(1);
+	char text[TOKEN_TEXT_MAX];
+
+	assert_int_equal(token_encode(&t, text, sizeof(text)), 0);
+	assert_string_equal(text, "gw1.AQgxMC4wLjAuMM0b782riWdFIwEAJUpvlLneAyhNcpe84QYrUHWav-QJLlN4ncLnDD"
+				  "FWewARIjNEVWZ3iJmqu8zd7v8AESIzRFVmd4iZqrvM3e7_ALM_cQAAAAD2JNc1");
+}
+
 static void blanks_around_it_are_forgiven(void **state)
 {
 	struct token_text t = sample(1), u;
@@ -129,7 +139,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(what_goes_in_comes_out),    cmocka_unit_test(blanks_around_it_are_forgiven),
 	    cmocka_unit_test(damage_is_noticed),         cmocka_unit_test(noise_is_refused),
-	    cmocka_unit_test(a_small_buffer_is_refused),
+	    cmocka_unit_test(a_small_buffer_is_refused), cmocka_unit_test(the_text_is_base64url),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
