@@ -166,10 +166,23 @@ int partial_next(struct deputy *d)
 	return 1;
 }
 
+/* A socket reports a reset or a timeout once, and a clean end afterwards. The whole call would have left that error for
+ * the next one, but a piece has taken it. It must become the call's result, in place of the count so far. */
+static bool took_socket_error(const struct deputy *d, unsigned nr, const uint64_t args[6], int64_t ret)
+{
+	bool is_of_call = ret == -EINTR || ret == -EAGAIN || ret == -EFAULT || ret == -ENOMEM || image_is_restart(ret);
+
+	if (ret >= 0 || ret == -EPIPE || is_of_call)
+		return false;
+	return is_stream_socket(d->s, (int)args[0]) || is_stream_socket(d->s, (int)args[sysc_target(nr)]);
+}
+
 bool partial_add(struct deputy *d, int64_t *ret)
 {
 	bool whole = *ret > 0 && (uint64_t)*ret == d->call.piece;
 
+	if (d->call.sum && took_socket_error(d, d->call.m.nr, d->call.m.args, *ret))
+		d->call.had = d->call.sum = 0;
 	if (!d->call.sum)
 		return false;
 	d->call.sum += *ret > 0 ? (uint64_t)*ret : 0;
@@ -198,7 +211,7 @@ bool partial_after(struct deputy *d, int64_t ret)
 
 void partial_cut(struct deputy *d, int64_t *ret)
 {
-	/* An error that is the call's own is for the next one to find. */
+	/* An error that lasts is for the next call to find. */
 	bool ended = *ret < 0 && *ret != -EINTR && !image_is_restart(*ret);
 	bool whole = partial_add(d, ret);
 
@@ -276,6 +289,8 @@ void partial_stopped(struct deputy *d)
 		ret = (int64_t)REG_RESULT(&regs);
 		if (r == 0 && ret > 0)
 			d->part.bytes += (uint64_t)ret;
+		if (r == 0 && took_socket_error(d, d->part.nr, d->part.args, ret))
+			d->part.bytes = (uint64_t)ret;
 		if (r < 0 || ret <= 0 || (uint64_t)ret != d->call.piece || go_on(d) <= 0)
 			let_go(d, 0);
 		break;

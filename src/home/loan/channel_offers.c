@@ -121,7 +121,7 @@ void offers_note_call(struct deputy *d)
 int64_t loans_result(struct deputy *d, int64_t ret)
 {
 	const struct wire_call *m = &d->call.m;
-	struct usage *u = ret == 0 && sysc_exchange(m->nr, m->args).reads ? usage_of(d->s, (int)m->args[0]) : NULL;
+	struct usage *u = ret == STREAM_RESTORED_ERROR ? usage_of(d->s, (int)m->args[0]) : NULL;
 
 	if (!u || !u->history.error || descriptor_of(d->s->pid, (int)m->args[0]).ino != u->ino)
 		return ret;

@@ -46,7 +46,8 @@ void channel_pay_debt(struct shepherd *s, struct channel *c)
 	uint64_t since = clock_mono_ns();
 
 	for (bool last = false; c->in.debt && !last;) {
-		last = !channels_stall(s, c->stream.own, POLLIN, since) || poll(&ended, 1, 0) > 0;
+		last = !channels_stall(s, c->stream.own, POLLIN, since) ||
+		       (poll(&ended, 1, 0) > 0 && (ended.revents & (POLLRDHUP | POLLHUP)));
 		(void)pay_debt(s, c);
 	}
 }

@@ -220,19 +220,33 @@ static ssize_t put_into_pipe(int fd, const void *p, size_t n)
 	return wrote == -EINTR ? -EAGAIN : wrote;
 }
 
+/* Makes an error pending again after we have taken one, so that it survives the loan and any move. recvmmsg(2) leaves
+ * the error of its second message in the socket: do_recvmmsg() in net/socket.c. The first message has no room, and so
+ * takes no byte. Only the error's number cannot be chosen. */
+static void restore_error(int fd)
+{
+	struct mmsghdr two[] = {{}, {.msg_hdr.msg_iovlen = UIO_MAXIOV + 1}};
+
+	(void)recvmmsg(fd, two, ARRAY_SIZE(two), MSG_DONTWAIT | MSG_PEEK, nullptr);
+}
+
+/* POLLERR alone may announce a mere notice in the error queue, such as a timestamp. */
 static ssize_t put_into_socket(struct stream *x, const void *p, size_t n)
 {
 	struct pollfd failed = {.fd = x->own};
 	ssize_t wrote;
 
-	if (poll(&failed, 1, 0) > 0)
+	if (poll(&failed, 1, 0) > 0 && (failed.revents & POLLHUP))
 		return -EPIPE;
 	wrote = send(x->own, p, n, MSG_DONTWAIT | MSG_NOSIGNAL);
 	if (wrote >= 0)
 		return wrote;
 	if (errno == EAGAIN || errno == ENOBUFS || errno == ENOMEM)
 		return -EAGAIN;
-	x->history.error = errno == EPIPE ? 0 : -errno;
+	if (errno != EPIPE) {
+		x->history.error = -errno;
+		restore_error(x->own);
+	}
 	return -EPIPE;
 }
 

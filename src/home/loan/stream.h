@@ -3,10 +3,14 @@
 #ifndef GODWIT_HOME_STREAM_H
 #define GODWIT_HOME_STREAM_H
 
+#include <errno.h>
 #include <sys/types.h>
 
 #include "wire/channel.h"
 #include "wire/wire.h"
+
+/* The socket has this error pending in place of the one in stream_history. */
+constexpr int STREAM_RESTORED_ERROR = -EMSGSIZE;
 
 /* What outlasts a loan. */
 struct stream_history {

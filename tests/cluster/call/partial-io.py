@@ -74,6 +74,23 @@ while len(got) < 8:
 print(got.decode(), flush=True)
 os._exit(os.wait()[1])
 '''
+RESET = '''
+import fcntl, socket, struct, sys, termios
+server = socket.create_server(('127.0.0.1', 0))
+ours = socket.create_connection(server.getsockname())
+if not os.fork():
+    theirs = server.accept()[0]
+    theirs.send(b'half')
+    while any(fcntl.ioctl(theirs, termios.TIOCOUTQ, bytes(4)) + fcntl.ioctl(ours, termios.FIONREAD, bytes(4))): os.sched_yield()
+    for _ in sys.argv[1:]: pause()
+    theirs.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
+    os._exit(0)
+try:
+    while ours.recv(4096, socket.MSG_WAITALL): pass
+except ConnectionResetError:
+    print('reset', flush=True)
+os._exit(os.wait()[1])
+'''
 # name: (what lies between the two, the call, whether it receives)
 CASES = {
     'write': ('pipe', 'os.write(ours, data)', ''),
@@ -124,6 +141,18 @@ def peek_offset(y: Yard) -> None:
         assert got == (0, b'01234567\n'), got
 
 
+def reset(y: Yard) -> None:
+    """The rest of a call meets a reset, on a host or at home again. It must not look like the end of the stream."""
+    for way in ['h1'], ['h1', 'home']:
+        with contextlib.closing(promises.Program([sys.executable, '-IS', '-c', promises.PAUSE + RESET, *way], boundaries=True)) as p:
+            for place in way:
+                child = promises.at_pause(y, p)
+                assert child and y.move(p.pid, place)[0] == 0
+                p.go(child)
+            got = p.finish(y.pump)
+            assert got == (0, b'reset\n'), (way, got)
+
+
 def random_bytes(y):
     """The host's kernel makes that call, and ends it at any interrupt."""
     text = """
@@ -148,7 +177,7 @@ print(short)
 
 def run(argv):
     y = promises.start_yard()
-    others = {'descriptor': descriptor, 'peek-offset': peek_offset, 'random-bytes': random_bytes}
+    others = {'descriptor': descriptor, 'peek-offset': peek_offset, 'reset': reset, 'random-bytes': random_bytes}
     names = promises.names_of(argv) or [*CASES, *others]
     promises.each_case(y, [(name, lambda name=name: one(y, name) if name in CASES else others[name](y)) for name in names])
 

@@ -23,6 +23,8 @@ from talker import Talker  # noqa: E402
 from yard import Yard  # noqa: E402
 
 WAYS = 'poll', 'select', 'epoll', 'edge'
+SO_TIMESTAMPING = 37
+TIMESTAMPS_OF_SENDS = 1 << 1 | 1 << 4 | 1 << 11  # TX_SOFTWARE, SOFTWARE, OPT_TSONLY
 BLOCK = random.Random(1).randbytes(1000003)
 
 
@@ -136,6 +138,18 @@ def reset(y: Yard) -> None:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack('ii', 1, 0))
             sock.close()
             assert g(f'error({call}), error(os.read, fd, 1), error(os.write, fd, b"x")') == (-errno.ECONNRESET, b'', -errno.EPIPE)
+
+
+def error_queue(y: Yard) -> None:
+    """A timestamp that waits in the error queue raises POLLERR, although the connection is sound."""
+    with connected(y, 'tcp') as (g, sock):
+        until_lent(g, sock)
+        ours = socket.socket(fileno=talker.copy_of(g.p.pid, g('fd')))
+        with ours:
+            ours.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMPING, TIMESTAMPS_OF_SENDS)
+        assert g('sum(os.write(fd, b"x") + 0 * sum(range(3000)) for _ in range(500))') == 500
+        g('sock.shutdown(socket.SHUT_WR)')
+        assert len(b''.join(iter(lambda: sock.recv(999), b''))) == 500
 
 
 def signalfd_in_set(y: Yard) -> None:
@@ -291,7 +305,7 @@ def each(case: Callable[[Yard, str], None], *variants: str) -> dict[str, Callabl
 
 
 CASES = {**{c.__name__.replace('_', '-'): c for c in (spinning, replaced, timeouts, signals, reset, signalfd_in_set, single_bytes, descriptor_amid,
-                                                      killed, waiting_thread, mixed_set, many, turned_off)},
+                                                      killed, error_queue, waiting_thread, mixed_set, many, turned_off)},
          **each(round_trips, 'tcp', 'unix'), **each(told_otherwise, 'tcp', 'unix'), **each(clean_end, 'tcp', 'unix'), **each(stream, 'tcp', 'unix'),
          **each(edges, 'edge', 'once')}
 
