@@ -5,7 +5,7 @@
  * comes here in the same way, and the end goes on behind the step that failed. Must not: kill a program that has begun
  * at home.
  *
- *   LOST ---> KILL ---> SIGKILL, and its owner is told
+ *   LOST ---> KILL ---> SIGKILL, also for its readers, and its owner is told
  *     |        |
  *     |        `------> EXITED   --+--> young children get helpers --> the host and godwitd are told
  *     `---------------> EXECUTED --'
@@ -38,6 +38,7 @@
 #include "base/fault.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "base/readers.h"
 #include "base/sock.h"
 #include "base/threads.h"
 #include "image/ending.h"
@@ -46,6 +47,8 @@
 #define END_NS (60 * NSEC_PER_SEC) /* a core dump may take its time */
 #define FETCH_NS (2 * NSEC_PER_SEC) /* of silence, after which the last bytes of channels are given up */
 #define GONE_NS NSEC_PER_SEC /* to close its files may take longer, but the host need not wait for that */
+
+constexpr size_t YOUNG_MOST = 1024; /* Further young children die when their shepherd exits. */
 
 /* It only grows. */
 enum fate {
@@ -188,12 +191,41 @@ bool deputy_ends(const struct shepherd *s)
 	return (s->threads_n && tracee_end_is_held(&s->threads[0]->t)) || ending_thread(s->pid);
 }
 
+static void kill_lost(const pid_t *pids, size_t n)
+{
+	size_t readers = readers_kill_with(pids, n);
+
+	if (readers)
+		log_warn("process %d is lost, so %zu processes that read its output are ended by SIGKILL", pids[0],
+			 readers);
+}
+
+void end_lost_child(pid_t pid)
+{
+	kill_lost(&pid, 1);
+}
+
+/* Young children have no shepherd of their own, and so are lost with this one. They hold copies of the process's
+ * descriptors, so they are judged together with it. */
+static void kill_with_young(const struct shepherd *s, bool process_too)
+{
+	pid_t pids[YOUNG_MOST + 1];
+	size_t n = 0;
+
+	if (process_too)
+		pids[n++] = s->pid;
+	for (const struct shepherd_child *c = s->children; c && n < ARRAY_SIZE(pids); c = c->next)
+		if (c->young && c->young->t.stop != TRACEE_ENDED)
+			pids[n++] = c->pid;
+	if (n)
+		kill_lost(pids, n);
+}
+
 static void kill_process(struct shepherd *s)
 {
 	late_errors_tell_owner(s);
 	tty_notice_lost(s, s->ending->why);
-	if (main_tracee(s)->stop != TRACEE_ENDED)
-		(void)kill(s->pid, SIGKILL);
+	kill_with_young(s, main_tracee(s)->stop != TRACEE_ENDED);
 	reap_threads(s);
 	(void)!fault_point(FAULT_SHEP_LOST);
 	shepherd_end(s, HELPER_END_LOST, s->ending->reason,
@@ -206,8 +238,10 @@ static void leave_host(struct shepherd *s)
 	bool asked = s->ending->children_asked;
 
 	s->ending->children_asked = true;
-	if (s->link && preexec_any(s) && (asked || preexec_leave(s) < 0))
+	if (s->link && preexec_any(s) && (asked || preexec_leave(s) < 0)) {
 		log_warn("a child of process %d has been lost with it", s->pid);
+		kill_with_young(s, false);
+	}
 	if (s->link)
 		shepherd_kill_guest(s->link);
 	postcopy_forget(s);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The guest is at its end. Whoever finds that notes it by one of these, which do not return. */
+/* The guest is at its end. Whoever finds that notes it by one of the functions that do not return. */
 #ifndef GODWIT_HOME_END_H
 #define GODWIT_HOME_END_H
 
@@ -8,6 +8,7 @@
 struct ending *end_new(void); /* NULL: out of memory */
 void end_forget(struct shepherd *s); /* in the shepherd of a child: it was its maker's */
 bool deputy_ends(const struct shepherd *s); /* somebody else has ended the process */
+void end_lost_child(pid_t pid); /* kills a child whose guest is gone, with its readers: base/readers.h */
 
 [[noreturn]] void deputy_lost(struct shepherd *s, const char *why); /* the guest is gone: SIGKILL */
 [[noreturn]] void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why); /* not the link */

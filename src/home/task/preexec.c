@@ -217,8 +217,10 @@ static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 		(void)poll(NULL, 0, AGAIN_MS);
 		r = fork_give_shepherd(c->young, &c->young->t, c);
 	}
-	if (r < 0 && r != -ESRCH) /* else somebody has killed it */
+	if (r < 0 && r != -ESRCH) { /* else somebody has killed it */
 		log_warn("process %d has no shepherd, and is ended: %s", c->pid, strerror(-r));
+		end_lost_child(c->pid);
+	}
 	if (r < 0) {
 		preexec_kill(c);
 		return forget_ended(s, c);
@@ -578,6 +580,7 @@ int preexec_gone(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!c)
 		return r;
 	log_error("process %d was lost and is ended by SIGKILL: the guest was killed on its host", c->pid);
+	end_lost_child(c->pid);
 	preexec_kill(c);
 	fork_forget(s, fork_child(s, m.pid));
 	return 0;

@@ -149,15 +149,30 @@ void undo_end(struct shepherd *s)
 
 static struct shepherd shepherd;
 
-static int begin(void **state)
+/* The child keeps no descriptor, or whoever reads the test's output would be killed with it. */
+static pid_t start_sleeper(void)
 {
-	pid_t pid = fork();
+	int closed[2];
+	pid_t pid = pipe(closed) < 0 ? -1 : fork();
 
 	if (pid == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		(void)close_range(0, ~0U, 0);
 		for (;;)
 			(void)pause();
 	}
+	if (pid > 0) {
+		(void)close(closed[1]);
+		(void)!read(closed[0], &(char){}, 1);
+		(void)close(closed[0]);
+	}
+	return pid;
+}
+
+static int begin(void **state)
+{
+	pid_t pid = start_sleeper();
+
 	memset(&now, 0, sizeof(now));
 	tracee_init(&now.deputy.t, pid);
 	now.threads[0] = &now.deputy;
@@ -213,9 +228,15 @@ static void a_program_that_is_about_to_begin_survives_the_host(void **state)
 
 static void a_program_that_has_begun_survives_a_link_that_fails_for_a_child(void **state)
 {
+	int status;
+
+	now.child.pid = start_sleeper();
+	assert_true(now.child.pid > 0);
 	shepherd.children = &now.child;
 	now.link_fails = true;
 	assert_string_equal(after(process_executed), "children KILL home");
+	assert_int_equal(waitpid(now.child.pid, &status, 0), now.child.pid);
+	assert_int_equal(WTERMSIG(status), SIGKILL);
 	assert_false(deputy_ends(&shepherd));
 }
 

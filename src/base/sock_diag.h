@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The inode at the other end of a connected socket, by sock_diag(7).
+ * Promise: a peer on this machine is never taken for one elsewhere, unless address translation hides it.
+ */
+#ifndef GODWIT_BASE_SOCK_DIAG_H
+#define GODWIT_BASE_SOCK_DIAG_H
+
+#include <sys/types.h>
+
+#include "cleanup.h"
+
+/* Both return -EAGAIN if nobody has accepted the connection yet or it is closed, and another error if Linux does not
+ * say. A TCP peer on another machine has the inode 0. */
+int sock_diag_unix_peer(ino_t own, ino_t *ret) _must_check_;
+int sock_diag_tcp_peer(int fd, ino_t ino, ino_t *ret) _must_check_;
+
+#endif
