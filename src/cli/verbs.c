@@ -131,13 +131,16 @@ const struct cli_verb cli_verbs[] = {
 			"it waits, and Ctrl-C ends the wait. Its size is that of its largest process in earlier runs, unless --memory says it. Users take turns. "
 			"A job that no node is large enough for is refused with 125. An interactive shell never waits for memory, nor does a job with --node, --home or --pin, unless you ask.\n\n"
 			"When a host fails, a line on the terminal says within 15 s that it is silent. A program that is safe, as godwit ps shows, goes back to "
-			"its checkpoint; see godwit checkpoint. Another is lost when its patience has ended. With --retry the command is then begun "
+			"its checkpoint; see godwit checkpoint. Another is lost when its patience has ended, and whoever reads its pipes or sockets is killed or gets an error. With --retry the command is then begun "
 			"again from its start, in the same directory, at most N times; one that fails by itself is "
-			"not, nor one for which godwit has got SIGINT, SIGQUIT, SIGTERM or SIGHUP. A command also begins again if it fails after one of its children was lost. What is left of a try is killed before the next. "
+			"not, nor one for which godwit has got SIGINT, SIGQUIT, SIGTERM or SIGHUP. A command also begins again if one of its descendants was lost, whatever its own exit code. What is left of a try is killed before the next. "
 			"godwit stays, as the parent of the command, and passes signals on; the command gets one twice that is sent to its whole "
-			"process group. The exit code is that of the last try.\n\n"
-			"Before another try, the files that the command has inherited, as by <, >, >> and <>, get back their position, size and content. Output "
-			"that went into a pipe, to a terminal, or into a file that others may have written to stays and repeats; godwit says so. The command "
+			"process group. The exit code is that of the last try, but 137 instead of 0 if that try has had a loss.\n\n"
+			"Before another try, inherited files get back their position. What the lost try has written to one by > moves to FILE.lost-XXXXXX, which is "
+			"removed if the last try writes the same. Otherwise it stays, and the exit code is 74 instead of 0, unless the file is also standard error. "
+			"The command does not begin again after it has written to a pipeline, to a file by >>, or to a file that others may have written to. "
+			"With --repeat-output it does, and standard output and error are left as they are; that suits a command that resumes by itself. "
+			"Output to a terminal, the journal or cron always repeats. The command also "
 			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "
 			"as input. Files that it opens by itself are left as they are.\n\n"
 			"With --report, godwit stays as the command's parent, too, and prints the report to standard error. godwit log shows it again.\n\n"
@@ -157,7 +160,7 @@ const struct cli_verb cli_verbs[] = {
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
 			{0, "checkpoints", "PERCENT", "checkpoints may take so much of its time; 0: none (default: the node's setting, 2%)"},
-			{0, "repeat-output", NULL, "stay safe although standard output or error goes into a pipe or a file that others read; lines may repeat"},
+			{0, "repeat-output", NULL, "stay safe although standard output or error goes into a pipe or a file that others read, and let --retry keep that output; lines may repeat"},
 			{0, "spill", NULL, "it may fit on no node: compute on the largest other one, with cold pages elsewhere; a slow rescue"},
 			{0, "report", NULL, "at the end, say where it has computed, what stayed here and why, and what to try next"},
 			{0, "wide", NULL, "tell common tools to start as many processes as the cluster has processors"},

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See inherited.h. What was read from a pipe or a terminal is gone, so inotify watches whether anything is. A socket
- * raises no such event.
+ * See inherited.h. What was read from a pipe or a terminal, or written to a pipe, cannot be put back, so inotify
+ * watches whether anything is. A socket raises no such event. Files need no inotify.
  */
 #include "inherited.h"
 
@@ -17,10 +17,14 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/un.h>
 #include <unistd.h>
+#include "base/readers.h"
+#include "cut_output.h"
 #include "writers.h"
 
-#define CONTENT_MAX ((off_t)64 << 20) /* that is kept in memory, of a file that is both input and output */
+/* Linux gives a user 128 inotify instances by default, of which all the user's jobs together take only so many. */
+constexpr unsigned INOTIFY_SLOTS = 32;
 
 enum kind { KIND_FILE, KIND_PLACE, KIND_PIPE, KIND_TERMINAL, KIND_SOCKET, KIND_DEVICE, KIND_NONE };
 
@@ -28,28 +32,28 @@ static const char *const kind_words[] = {
     [KIND_FILE] = "a file",         [KIND_PLACE] = "a disk or directory", [KIND_PIPE] = "a pipe",
     [KIND_TERMINAL] = "a terminal", [KIND_SOCKET] = "a socket",           [KIND_DEVICE] = "a device"};
 
-enum input { INPUT_WHOLE, INPUT_READ, INPUT_UNSEEN };
+enum use { USE_NONE, USE_SEEN, USE_UNKNOWN };
 
 struct descriptor {
 	int fd;
 	enum kind kind;
 	bool reads, writes, appends;
+	bool may_repeat; /* by --repeat-output */
 	struct stat st;
 	off_t at; /* KIND_FILE, KIND_PLACE */
 	/* Of a file. The first of its descriptors that writes stands for all. */
 	struct descriptor *writer;
 	struct writers *others;
-	char *content; /* NULL: not kept */
-	enum { FILE_SAME, FILE_OURS, FILE_SHARED } change;
+	enum { FILE_SAME, FILE_OURS, FILE_KEPT } change; /* The last one keeps its bytes and its position. */
 	/* Of the other kinds */
 	int watch;
-	enum input input;
+	enum use use;
 };
 
 struct inherited {
 	struct descriptor *v;
 	size_t n;
-	int events;
+	int events, slot; /* inotify, and the socket that reserves it */
 	char repeats[300];
 };
 
@@ -144,86 +148,98 @@ static int add_descriptors(struct inherited *all)
 	return r;
 }
 
-static int watch_reads(int events, int fd, uint32_t more)
+/* A slot is a name in the abstract namespace of sockets, which is free again as soon as its holder ends. */
+static void open_inotify(struct inherited *all, unsigned slots)
+{
+	_cleanup_close_ int slot = all->events < 0 ? socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
+
+	for (unsigned i = 0; slot >= 0 && i < slots; i++) {
+		struct sockaddr_un name = {AF_UNIX};
+
+		(void)snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1, "godwit/inotify/%u/%u", geteuid(), i);
+		if (bind(slot, (struct sockaddr *)&name, sizeof(name)) < 0)
+			continue;
+		all->events = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+		if (all->events >= 0)
+			all->slot = take_fd(&slot);
+		return;
+	}
+}
+
+static int add_watch(int events, int fd, uint32_t mask)
 {
 	char path[40];
 
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return inotify_add_watch(events, path, IN_ACCESS | more);
+	return inotify_add_watch(events, path, mask | IN_MASK_ADD);
 }
 
-/* Older kernels raise no event for splice(2). */
-static bool pipes_tell_all(void)
+/* Older kernels raise no event for splice(2). An event removes the watch. */
+static bool pipes_tell_all(int events)
 {
-	_cleanup_close_ int events = inotify_init1(IN_CLOEXEC | IN_NONBLOCK),
-			    null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	_cleanup_close_ int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	int p[2], watch;
 	bool told;
-	int p[2];
 
 	if (pipe2(p, O_CLOEXEC) < 0)
 		return false;
-	told = watch_reads(events, p[0], 0) >= 0 && write(p[1], "", 1) == 1 &&
-	       splice(p[0], NULL, null, NULL, 1, 0) == 1 && poll(&(struct pollfd){events, POLLIN, 0}, 1, 0) == 1;
+	watch = add_watch(events, p[0], IN_ACCESS | IN_ONESHOT);
+	told = watch >= 0 && write(p[1], "", 1) == 1 && splice(p[0], NULL, null, NULL, 1, 0) == 1 &&
+	       inotify_rm_watch(events, watch) < 0;
 	(void)close(p[0]);
 	(void)close(p[1]);
 	return told;
 }
 
-static void watch_stream(struct inherited *all, struct descriptor *d)
+/* Standard error by itself carries messages, which may repeat in a pipe as they do on a terminal. */
+static bool is_output_pipe(const struct descriptor *d)
 {
-	struct pollfd now = {.fd = d->fd, .events = POLLIN};
-
-	if (d->kind == KIND_PIPE && poll(&now, 1, 0) == 1 && now.revents == POLLHUP)
-		return; /* it is empty, and has no writer */
-	if (all->events < 0)
-		all->events = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (d->kind != KIND_SOCKET && (d->kind != KIND_PIPE || pipes_tell_all()))
-		d->watch = watch_reads(all->events, d->fd, d->kind == KIND_TERMINAL ? 0 : IN_ONESHOT);
-	if (d->watch < 0)
-		d->input = INPUT_UNSEEN;
+	return d->kind == KIND_PIPE && d->writes && !d->may_repeat && d->fd != STDERR_FILENO;
 }
 
-/* The descriptor by which the command can write over what it may read by this one; NULL: there is none. */
-static const struct descriptor *overwriter(const struct inherited *all, const struct descriptor *of)
+/* Terminals leave half of the slots to pipes. A terminal that gets none is not the input of so many jobs at once. */
+static void watch_stream(struct inherited *all, struct descriptor *d)
 {
-	for (size_t i = 0; of->reads && of->st.st_size && i < all->n; i++)
-		if (is_same_file(&all->v[i], of) && all->v[i].writes && !all->v[i].appends)
-			return &all->v[i];
-	return NULL;
+	uint32_t mask = (d->reads ? IN_ACCESS : 0) | (is_output_pipe(d) ? IN_MODIFY : 0);
+	struct pollfd now = {.fd = d->fd, .events = POLLIN};
+	bool is_terminal = d->kind == KIND_TERMINAL;
+
+	if (!mask || (d->kind == KIND_PIPE && poll(&now, 1, 0) == 1 && now.revents == POLLHUP))
+		return; /* it is empty, and has no writer */
+	if (d->kind != KIND_SOCKET)
+		open_inotify(all, is_terminal ? INOTIFY_SLOTS / 2 : INOTIFY_SLOTS);
+	if (d->kind != KIND_SOCKET && (d->kind != KIND_PIPE || pipes_tell_all(all->events)))
+		d->watch = add_watch(all->events, d->fd, mask | (is_terminal ? 0 : IN_ONESHOT));
+	if (d->watch < 0 && !is_terminal)
+		d->use = USE_UNKNOWN;
 }
 
 static void note_file(struct inherited *all, struct descriptor *d)
 {
-	size_t size = (size_t)d->st.st_size;
-
 	for (size_t i = 0; i < all->n && !d->writer; i++)
 		if (is_same_file(&all->v[i], d) && all->v[i].writes)
 			d->writer = &all->v[i];
-	if (d->writer == d)
+	if (d->writer == d && !d->appends && !d->may_repeat)
 		d->others = writers_watch(d->fd);
-	if (!overwriter(all, d) || d->st.st_size > CONTENT_MAX)
-		return;
-	d->content = malloc(size);
-	if (d->content && pread(d->fd, d->content, size, 0) != (ssize_t)size)
-		free(take_ptr(d->content));
 }
 
-int inherited_note(struct inherited **ret, struct err *e)
+int inherited_note(bool may_repeat, struct inherited **ret, struct err *e)
 {
 	_cleanup_(inherited_free) struct inherited *all = calloc(1, sizeof(*all));
 	int r = -ENOMEM;
 
 	if (all) {
-		all->events = -1;
+		all->events = all->slot = -1;
 		r = add_descriptors(all);
 	}
 	if (r < 0)
 		return err_set(e, r, "its descriptors cannot be listed: %s", strerror(-r));
-	for (size_t i = 0; i < all->n; i++) {
-		if (all->v[i].kind == KIND_FILE)
-			note_file(all, &all->v[i]);
-		else if (all->v[i].kind > KIND_PLACE && all->v[i].reads)
-			watch_stream(all, &all->v[i]);
+	for (struct descriptor *d = all->v; d < all->v + all->n; d++) {
+		d->may_repeat = may_repeat && (d->fd == STDOUT_FILENO || d->fd == STDERR_FILENO);
+		if (d->kind == KIND_FILE)
+			note_file(all, d);
+		else if (d->kind > KIND_PLACE)
+			watch_stream(all, d);
 	}
 	*ret = take_ptr(all);
 	return 0;
@@ -232,7 +248,7 @@ int inherited_note(struct inherited **ret, struct err *e)
 int inherited_foresee(const struct inherited *all, struct err *e)
 {
 	for (size_t i = 0; all && i < all->n; i++)
-		if (all->v[i].input == INPUT_UNSEEN)
+		if (all->v[i].reads && all->v[i].use == USE_UNKNOWN)
 			return err_set(e, -ESPIPE,
 				       "godwit cannot see whether it reads its %s; give it a file or /dev/null",
 				       name_of(&all->v[i], kind_words[all->v[i].kind]).s);
@@ -245,12 +261,10 @@ void inherited_free(struct inherited **of)
 
 	if (!all)
 		return;
-	for (size_t i = 0; i < all->n; i++) {
+	for (size_t i = 0; i < all->n; i++)
 		writers_free(all->v[i].others);
-		free(all->v[i].content);
-	}
-	if (all->events >= 0)
-		(void)close(all->events);
+	cleanup_closep(&all->events);
+	cleanup_closep(&all->slot);
 	free(all->v);
 	free(all);
 }
@@ -279,7 +293,7 @@ void inherited_look(void *arg)
 		for (struct descriptor *d = all->v; d < all->v + all->n; d++)
 			if (d->watch >= 0 && (d->watch == event.wd || event.mask & IN_Q_OVERFLOW) &&
 			    !is_in_background(d))
-				d->input = INPUT_READ;
+				d->use = USE_SEEN;
 }
 
 /* ---- after a try ---------------------------------------------------------------------------------------------- */
@@ -294,81 +308,106 @@ static bool has_changed(const struct descriptor *d, off_t *ret_size)
 	       st.st_mtim.tv_nsec != d->st.st_mtim.tv_nsec;
 }
 
-/* Why the next try would not find the file as this one did; NULL: it will. One that has only grown lacks nothing. */
-static const char *file_obstacle(const struct inherited *all, const struct descriptor *d)
+/* Decides what becomes of a file that the command can write. Returns why there can be no other try, or NULL. */
+static const char *judge_output(struct descriptor *d)
 {
 	off_t size;
 
 	if (!has_changed(d, &size))
 		return NULL;
-	if (!d->writer)
-		return size > d->st.st_size ? NULL : "has been changed";
-	if (!d->reads)
+	d->change = FILE_KEPT;
+	if (d->may_repeat || cut_output_is_needless(d->fd, d->st.st_size))
 		return NULL;
-	if (d->writer->change == FILE_SHARED)
-		return "has been changed, perhaps also by another process";
-	if (!d->content && (overwriter(all, d) || size < d->st.st_size))
-		return "has been changed, and no copy of it was kept";
+	if (d->appends)
+		return "has been appended to";
+	if (d->at != d->st.st_size || size <= d->st.st_size)
+		return "has been overwritten";
+	if (writers_any(d->others))
+		return "has been written to, perhaps also by another process";
+	d->change = FILE_OURS;
 	return NULL;
 }
 
-static const char *obstacle(const struct inherited *all, const struct descriptor *d)
+/* Returns why the output of a second try would be wrong, or NULL. A reader outside of the job only keeps a log. */
+static const char *output_obstacle(struct descriptor *d)
 {
-	if (d->kind == KIND_FILE)
-		return file_obstacle(all, d);
+	if (d->writer == d)
+		return judge_output(d);
+	if (is_output_pipe(d) && d->use != USE_NONE && readers_depend_on(d->fd))
+		return d->use == USE_SEEN ? "has been written to" : "may have been written to";
+	return NULL;
+}
+
+/* Returns why a second try would not find the input that this one found, or NULL. A file that another process has only
+ * extended lacks nothing. */
+static const char *input_obstacle(const struct descriptor *d)
+{
+	off_t size;
+
+	if (!d->reads)
+		return NULL;
+	if (d->kind == KIND_FILE) {
+		bool lacks_nothing = !has_changed(d, &size) || !d->st.st_size || (!d->writer && size > d->st.st_size);
+
+		return lacks_nothing || (d->may_repeat && d->writes) ? NULL : "has been changed";
+	}
 	if (d->kind == KIND_PLACE)
-		return d->reads && d->writes ? "may have been changed" : NULL;
-	if (d->input == INPUT_READ)
+		return d->writes ? "may have been changed" : NULL;
+	if (d->use == USE_SEEN)
 		return "has been read from, and a second try would get only the rest; give it a file instead";
-	if (d->input == INPUT_UNSEEN)
+	if (d->use == USE_UNKNOWN)
 		return "may have been read from, and a second try would get only the rest; give it a file or /dev/null";
 	return NULL;
 }
 
+static bool is_standard_error(const struct inherited *all, const struct descriptor *of)
+{
+	for (const struct descriptor *d = all->v; d < all->v + all->n; d++)
+		if (d->fd == STDERR_FILENO)
+			return is_same_file(d, of);
+	return false;
+}
+
 static int put_back(const struct inherited *all, const struct descriptor *d)
 {
-	off_t size;
+	int r = d->change == FILE_OURS ? cut_output(d->fd, d->st.st_size, is_standard_error(all, d)) : 0;
 
-	if (d->kind > KIND_PLACE || (d->writer && d->writer->change == FILE_SHARED))
-		return 0;
-	if (d->writer && d->writer->change == FILE_OURS) {
-		errno = ENOSPC; /* of a short write */
-		if (d->content && pwrite(overwriter(all, d)->fd, d->content, (size_t)d->st.st_size, 0) != d->st.st_size)
-			return -errno;
-		if (d->writes && has_changed(d, &size) && size > d->st.st_size && ftruncate(d->fd, d->st.st_size) < 0)
-			return -errno;
-	}
+	if (r < 0 || d->kind > KIND_PLACE || (d->writer && d->writer->change == FILE_KEPT))
+		return r;
 	return lseek(d->fd, d->at, SEEK_SET) < 0 ? -errno : 0;
 }
 
 static void note_if_repeats(struct inherited *all, const struct descriptor *d)
 {
+	bool is_unused = d->kind == KIND_FILE ? !d->may_repeat || d->change == FILE_SAME
+					      : is_output_pipe(d) && d->use == USE_NONE;
 	size_t n = strlen(all->repeats);
 
-	if (!d->writes || d->kind == KIND_PLACE || (d->kind == KIND_FILE && d->change != FILE_SHARED))
+	if (!d->writes || d->kind == KIND_PLACE || is_unused)
 		return;
 	for (const struct descriptor *earlier = all->v; earlier < d; earlier++)
 		if (earlier->writes && is_same_file(earlier, d))
 			return;
-	(void)snprintf(
-	    all->repeats + n, sizeof(all->repeats) - n, "%s%s", n ? " and " : "",
-	    name_of(d, d->kind == KIND_FILE ? "a file that others may have written to" : kind_words[d->kind]).s);
+	(void)snprintf(all->repeats + n, sizeof(all->repeats) - n, "%s%s", n ? " and " : "",
+		       name_of(d, kind_words[d->kind]).s);
 }
 
 int inherited_put_back(struct inherited *all, struct err *e)
 {
 	struct descriptor *d, *end = all->v + all->n;
-	off_t size;
 
 	inherited_look(all);
-	for (d = all->v; d < end; d++)
-		if (d->writer == d && has_changed(d, &size))
-			d->change = writers_any(d->others) ? FILE_SHARED : FILE_OURS;
 	for (d = all->v; d < end; d++) {
-		const char *why = obstacle(all, d);
+		const char *why = input_obstacle(d), *advice = d->fd <= STDERR_FILENO
+								   ? "--repeat-output allows that"
+								   : "let the command open it by itself";
 
 		if (why)
 			return err_set(e, -ESPIPE, "its %s %s", name_of(d, kind_words[d->kind]).s, why);
+		why = output_obstacle(d);
+		if (why)
+			return err_set(e, -ESPIPE, "its %s %s, so that output could repeat; %s",
+				       name_of(d, kind_words[d->kind]).s, why, advice);
 	}
 	for (d = all->v; d < end; d++) {
 		int r = put_back(all, d);

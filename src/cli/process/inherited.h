@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The descriptors that a command inherits, for a second try of it.
- * Promise: the second try finds all the input that the first one found, or there is none. Files get back their
- * position, their size and what was overwritten. Must not: cut away what another process has written; stand between the
- * command and its descriptors.
+ * Promise: the second try finds all the input that the first one found, and no file or pipeline gets its output twice,
+ * or there is no second try. Must not: cut away what another process has written; stand between the command and its
+ * descriptors.
  */
 #ifndef GODWIT_CLI_INHERITED_H
 #define GODWIT_CLI_INHERITED_H
@@ -13,8 +13,9 @@
 
 struct inherited;
 
-/* Notes how they are, just before a try. -errno with e: no second try will be possible. */
-int inherited_note(struct inherited **ret, struct err *e) _must_check_;
+/* Notes how they are, just before a try. may_repeat: standard output and error are left as they are. -errno with e: no
+ * second try will be possible. */
+int inherited_note(bool may_repeat, struct inherited **ret, struct err *e) _must_check_;
 /* -errno with e: it is certain already that inherited_put_back() will refuse. NULL is legal. */
 int inherited_foresee(const struct inherited *all, struct err *e) _must_check_;
 void inherited_free(struct inherited **all); /* of NULL is legal */

@@ -6,16 +6,20 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/readers.h"
 #include "exec/broker.h"
 #include "attend.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/events.h"
+#include "cut_output.h"
 #include "inherited.h"
 #include "cli/core/out.h"
 #include "report.h"
@@ -23,6 +27,18 @@
 #define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
 #define END_NS (20 * NSEC_PER_SEC) /* for a process that is killed; one with a silent host may take twelve seconds */
 #define END_LOOK_MS 10
+
+constexpr int LAST_WORDS_LOOKS = 100; /* The reader of standard error gets a second for our message. */
+
+/* A shepherd has killed a process of this try as lost. This needs no daemon, and also covers young children. A shepherd
+ * that dies cannot tell it, so the history is asked as well. */
+static volatile sig_atomic_t told_of_loss;
+
+static void on_loss(int, siginfo_t *info, void *)
+{
+	if (info->si_code == SI_QUEUE)
+		told_of_loss = true;
+}
 
 /* Looks through events: 1: one of the family was lost with its host, *ret; 0: the command itself has ended otherwise;
  * -1: that is not known yet. */
@@ -47,27 +63,24 @@ static int look(const json_t *events, pid_t pid, json_t **ret)
 }
 
 /* The event of a loss in the command's family from since_us on, or NULL. Waits, as the daemon hears of an end a moment
- * later than the parent does. */
-static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us)
+ * later than the parent does. Sets e if that cannot be found out. */
+static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us, struct err *e)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
 	uint64_t deadline = clock_mono_ns() + WORD_NS;
-	struct err e = {0};
 	json_t *lost = NULL;
 	int known = -1;
 
-	if (client_open(&c, cx->at, &e) < 0 ||
-	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true,
-			&e) < 0) {
-		(void)fprintf(stderr, "godwit: the command does not begin again: %s\n", e.text);
+	if (client_open(&c, cx->at, e) < 0 ||
+	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true, e) <
+		0)
 		return NULL;
-	}
 	while (known < 0) {
 		_cleanup_json_ json_t *reply = NULL;
 
-		if (client_receive(&c, deadline, &reply, NULL, &e) < 0) {
-			(void)fprintf(stderr, "godwit: the command does not begin again, as the node's history does "
-					      "not say how it has ended; see [history] size\n");
+		if (client_receive(&c, deadline, &reply, NULL, &(struct err){}) < 0) {
+			(void)err_set(e, -ENODATA,
+				      "the node's history does not say how it has ended; see [history] size");
 			return NULL;
 		}
 		known = look(json_object_get(reply, "events"), pid, &lost);
@@ -157,8 +170,12 @@ static void tell_loss(const json_t *lost, const char *then)
 	_cleanup_free_ char *host = out_safe(out_str(lost, "node")), *why = out_safe(out_str(lost, "why"));
 	char program[64];
 
-	(void)fprintf(stderr, "godwit: %s was lost with %s: %s; %s\n", event_program(program, sizeof(program), lost),
-		      host ? host : "its host", why ? why : "?", then);
+	if (!lost)
+		(void)fprintf(stderr, "godwit: a process of the command was lost with its host; %s\n", then);
+	else
+		(void)fprintf(stderr, "godwit: %s was lost with %s: %s; %s\n",
+			      event_program(program, sizeof(program), lost), host ? host : "its host", why ? why : "?",
+			      then);
 }
 
 /* Makes all as it was before this try. -errno with e: why there can be no other. */
@@ -200,7 +217,31 @@ static bool may_be_lost(const struct attempt *t)
 {
 	bool killed = WIFSIGNALED(t->status) ? WTERMSIG(t->status) == SIGKILL : WEXITSTATUS(t->status) == 128 + SIGKILL;
 
-	return t->status && t->begun && (killed || !attend_was_told_to_end());
+	return t->begun && (killed || !attend_was_told_to_end());
+}
+
+/* The shepherd has spared the readers of our own streams, for the sake of another try. There is none. */
+static void fail_own_readers(void)
+{
+	int unread = 0;
+
+	for (int i = 0; i < LAST_WORDS_LOOKS && proc_fd_type(getpid(), STDERR_FILENO) == S_IFIFO &&
+			ioctl(STDERR_FILENO, FIONREAD, &unread) == 0 && unread;
+	     i++)
+		(void)poll(NULL, 0, END_LOOK_MS);
+	(void)readers_kill_with(&(pid_t){getpid()}, 1);
+}
+
+/* Returns the exit code, or ends by the last try's signal. A success counts only if nothing is missing. */
+static int finish(const struct attempt *last, bool was_lost)
+{
+	bool is_complete = cut_output_has_come_again();
+
+	if (was_lost)
+		fail_own_readers();
+	if (last->status == 0 && (was_lost || !is_complete))
+		return was_lost ? 128 + SIGKILL : EX_IOERR;
+	return cli_end_as(last->status);
 }
 
 /* The earliest time that an event can bear which came after these two readings: the clock may have been set back. */
@@ -217,28 +258,37 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 	pid_t before = 0;
 
 	(void)prctl(PR_SET_CHILD_SUBREAPER, again > 0);
+	(void)sigaction(LOSS_SIGNAL, &(struct sigaction){.sa_sigaction = on_loss, .sa_flags = SA_SIGINFO | SA_RESTART},
+			NULL);
 	for (unsigned n = 1;; n++) {
 		uint64_t real_ns = clock_real_ns(), mono_ns = clock_mono_ns();
 		_cleanup_json_ json_t *lost = NULL;
 		_cleanup_(attempt_release) struct attempt t = {.before = before};
+		struct err unknown = {};
+		bool was_lost;
 
+		told_of_loss = false;
 		if (n <= again)
-			(void)!inherited_note(&t.inherited, &t.unnoted);
+			(void)!inherited_note(cli_given(cx, "repeat-output"), &t.inherited, &t.unnoted);
 		if (n == 1 && again && inherited_foresee(t.inherited, &e) < 0)
 			(void)fprintf(stderr, "godwit: the command will not begin again if it is lost, as %s\n",
 				      e.text);
+		cut_output_note_start();
 		if (try_once(cx, begin, &t, &e) < 0) {
 			(void)cli_fail(&e);
 			return CLI_SELF;
 		}
 		if (may_be_lost(&t))
-			lost = lost_since(cx, t.pid, earliest_us(real_ns, mono_ns));
+			lost = lost_since(cx, t.pid, earliest_us(real_ns, mono_ns), &unknown);
+		was_lost = lost || told_of_loss;
 		before = t.pid;
-		if (lost && prepare_next(&t, lost, n, again))
+		if (was_lost && prepare_next(&t, lost, n, again))
 			continue;
+		if (!was_lost && t.status && unknown.code)
+			(void)fprintf(stderr, "godwit: the command does not begin again: %s\n", unknown.text);
 		if (t.begun && cli_given(cx, "report"))
 			report_await(cx->at, t.pid, earliest_us(real_ns, mono_ns));
-		return cli_end_as(t.status);
+		return finish(&t, was_lost);
 	}
 }
 

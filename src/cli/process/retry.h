@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * godwit run --retry: the command runs as a child, and begins again if it or one of its family was lost with its host.
- * Promise: no process of one try runs beside the next, and each try gets the whole input (inherited.h). Must not: begin
- * again what has failed by itself.
+ * Promise: no process of one try runs beside the next, and each try gets the whole input (inherited.h). A loss that is
+ * not made good never ends with status 0. Must not: begin again what has failed by itself.
  */
 #ifndef GODWIT_CLI_RETRY_H
 #define GODWIT_CLI_RETRY_H

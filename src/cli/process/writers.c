@@ -2,11 +2,11 @@
 /*
  * See writers.h. Linux tells no ordinary user who has written to a file, so this rules out all others:
  *
- * - Whoever has opened it for writing and closed it again has raised IN_CLOSE_WRITE. Our own open file raises none.
+ * - Whoever has appended through an open file of its own has left our position short of the end.
  * - Whoever holds it open must have made no write at all meanwhile. /proc/PID/io counts those, also of the children
  *   that were waited for. So the shell of a script that only waits for us is no obstacle.
- * - /proc hides the files of other users, but a write lease is refused if anybody has the file open apart from us.
- *   If other users may write to it, it has to be granted.
+ * - /proc hides the files of other users. No holder may have a child that is hidden in this way. If other users may
+ *   open the file, a write lease has to be granted, which Linux refuses if anybody has opened it apart from us.
  * - Nothing rules out another machine, so a file that machines share always has other writers.
  */
 #include "writers.h"
@@ -14,13 +14,10 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/kcmp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/inotify.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -39,11 +36,10 @@ struct holders {
 	struct holder v[HOLDERS_MAX]; /* who may write */
 	size_t n;
 	bool unclear; /* what one of them does cannot be seen */
-	bool opened_again; /* somebody has it by another open(2) than ours, if only to read */
 };
 
 struct writers {
-	int fd, closes;
+	int fd;
 	struct stat file;
 	struct holders before;
 };
@@ -57,6 +53,19 @@ static bool is_same_file(const struct writers *w, int dir, const char *name)
 	       makedev(st.stx_dev_major, st.stx_dev_minor) == w->file.st_dev;
 }
 
+static bool has_hidden_child(pid_t pid)
+{
+	_cleanup_fclose_ FILE *children = proc_open_children(pid, pid);
+	char path[40];
+
+	for (pid_t child; (child = proc_next_child(children));) {
+		(void)snprintf(path, sizeof(path), "/proc/%d/fd", child);
+		if (access(path, R_OK) < 0)
+			return true;
+	}
+	return false;
+}
+
 /* A guest's writes are not counted at home. */
 static void add_holder(struct holders *all, pid_t pid)
 {
@@ -65,7 +74,8 @@ static void add_holder(struct holders *all, pid_t pid)
 	char tracer[16];
 
 	if (all->n == HOLDERS_MAX || proc_read_stat(pid, &st) < 0 || proc_read_io(pid, &io) < 0 ||
-	    proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10))
+	    proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10) ||
+	    has_hidden_child(pid))
 		all->unclear = true;
 	else
 		all->v[all->n++] = (struct holder){.pid = pid, .start = st.start_time, .writes = io.writes};
@@ -88,7 +98,6 @@ static void look_at_process(const struct writers *w, pid_t pid, struct holders *
 		if (e->d_name[0] == '.' || !is_same_file(w, dirfd(fds), e->d_name))
 			continue;
 		writes |= !proc_fd_is_read_only(pid, fd);
-		all->opened_again |= syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, w->fd, fd) > 0;
 	}
 	(void)closedir(fds);
 	if (writes && pid != getpid())
@@ -115,26 +124,18 @@ static void find_holders(const struct writers *w, struct holders *ret)
 struct writers *writers_watch(int fd)
 {
 	struct writers *w = calloc(1, sizeof(*w));
-	char path[40];
 
-	if (!w)
-		return NULL;
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	w->fd = fd;
-	w->closes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	if (w->closes < 0 || inotify_add_watch(w->closes, path, IN_CLOSE_WRITE | IN_ONESHOT) < 0 ||
-	    fstat(fd, &w->file) < 0) {
-		writers_free(w);
+	if (!w || fstat(fd, &w->file) < 0) {
+		free(w);
 		return NULL;
 	}
+	w->fd = fd;
 	find_holders(w, &w->before);
 	return w;
 }
 
 void writers_free(struct writers *w)
 {
-	if (w && w->closes >= 0)
-		(void)close(w->closes);
 	free(w);
 }
 
@@ -166,19 +167,6 @@ static int try_lease(int fd)
 	return r;
 }
 
-/* Two open files make sense only for writers that append. */
-static bool has_hidden_appender(int fd)
-{
-	off_t at = lseek(fd, 0, SEEK_CUR);
-	struct stat st;
-
-	if (!(fcntl(fd, F_GETFL) & O_APPEND))
-		return false;
-	if (fstat(fd, &st) < 0 || st.st_size != at) /* the last bytes are not ours */
-		return true;
-	return try_lease(fd) == -EAGAIN;
-}
-
 /* On another machine, or of another user. The group's bits also bound what an ACL allows. */
 static bool may_have_strangers(int fd)
 {
@@ -192,10 +180,10 @@ static bool may_have_strangers(int fd)
 
 bool writers_any(struct writers *w)
 {
-	char event[sizeof(struct inotify_event) * 4];
 	struct holders now;
+	struct stat st;
 
-	if (!w || may_have_strangers(w->fd))
+	if (!w || may_have_strangers(w->fd) || fstat(w->fd, &st) < 0 || st.st_size != lseek(w->fd, 0, SEEK_CUR))
 		return true;
 	find_holders(w, &now);
 	if (w->before.unclear || now.unclear)
@@ -206,5 +194,5 @@ bool writers_any(struct writers *w)
 	for (size_t i = 0; i < now.n; i++)
 		if (now.v[i].writes && !is_among(&w->before, now.v[i].pid))
 			return true;
-	return (!now.opened_again && has_hidden_appender(w->fd)) || read(w->closes, event, sizeof(event)) > 0;
+	return false;
 }

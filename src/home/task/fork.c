@@ -268,7 +268,7 @@ static void become_child_shepherd(struct shepherd *s, const struct place *at, bo
 		r = s->birth->watch ? 0 : -ENOMEM;
 	}
 	if (r < 0) {
-		(void)kill(t->pid, SIGKILL);
+		end_lost_child(t->pid);
 		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
 		_exit(1);
 	}
@@ -490,6 +490,8 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	error = (int)m.error;
 	c->told = error && inspect_pending(c->maker, c->signal);
+	if (error && c->grown)
+		end_lost_child(c->pid);
 	if (!c->young)
 		(void)!send(c->fd, &error, sizeof(error), MSG_NOSIGNAL);
 	if (!error) {
@@ -498,7 +500,7 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 			fork_forget(s, p);
 		return 0;
 	}
-	if (c->grown) { /* its shepherd ends it */
+	if (c->grown) {
 		log_error("process %d was lost and is ended by SIGKILL: its host could not give it an agent: %s",
 			  c->pid, strerror(-error));
 		fork_forget(s, p);

@@ -305,6 +305,12 @@ static int status_of(const struct life *l)
 	return info.status;
 }
 
+/* Linux before 6.13 knows no such request, so there is no status to wait for. */
+static bool status_may_come(const struct life *l)
+{
+	return ioctl(l->fd, EXIT_INFO_GET, &(struct exit_info){}) == 0 || errno != ENOTTY;
+}
+
 /* `godwit run --retry` tells it by itself. */
 static void tell_lost(const struct life *l)
 {
@@ -391,7 +397,7 @@ static void pidfd_event(void *arg, int fd, uint32_t events)
 
 	if (!l->ended_us)
 		end_begins(l);
-	if (!(events & EPOLLHUP))
+	if (!(events & EPOLLHUP) && status_may_come(l))
 		(void)!loop_set_events(l->watch, 0);
 	else if (awaits_word(l))
 		loop_remove(take_ptr(l->watch)); /* it would tell the same again and again */

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # godwit run --retry: a second try finds its files as the first did, and never gets only a part of its input.
+# No output is destroyed, and none repeats in a file or a pipeline unless --repeat-output allows it.
 # shellcheck disable=SC2016 # expanded in the node
 set -u
 # shellcheck source=tests/lib/lib.sh
@@ -10,7 +11,7 @@ set -u
 # job FIRST SECOND: runs FIRST and waits on n2; the second try runs SECOND.
 cat >"$work/job" <<'J'
 #!/bin/bash
-exec godwit run --home --pin --retry 1 bash -c 'mkdir tried 2>/dev/null || { eval "$2"; exit; }
+exec godwit run --home --pin --retry 1 ${REPEAT:+--repeat-output} bash -c 'mkdir tried 2>/dev/null || { eval "$2"; exit; }
 	eval "$1"; exec perl -e "open F, q(>own); print F \$\$; close F; sleep 1000"' - "$@"
 J
 chmod +x "$work/job"
@@ -32,23 +33,27 @@ told() { has "$1 is told" "$2" "$(cat "$work/$1/${3:-err}")"; }
 up 2
 with input '{ read -r; job "read -r; read -r <&7" "cat; cat <&7"; } <in 7<in >got'
 with output '{ echo before; job "seq 1000; echo x >&2" "echo out; echo err >&2"; echo after; } >got 2>&1'
-with append 'job "seq 1000 >&5" "echo new >&5" 5>>in'
-with both 'job "read -r; seq 7 100 >&0" cat <>in >got'
-with visitor 'job "echo one" "echo two" >>in'
+with same 'job "seq 2" "seq 4" >got'
+with resumes 'job "seq 2" "seq 3 4" >got'
+with allowed 'REPEAT=1 job "seq 2" "seq 3 4" >got'
+with append 'job "echo one" "echo two" >>in'
+with appends 'REPEAT=1 job "echo one" "echo two" >>in'
+with fifth 'REPEAT=1 job "echo one >&5" "echo two >&5" 5>>in'
+with silent 'job "echo godwit: of another job >&2" "echo two" >>in 2>&1'
+with both 'job "read -r; echo 7 >&0" cat <>in >got'
+with visitor 'job "echo one" "echo two" >got'
 with sibling '{ job "echo one" "echo two" & until [ -e own ]; do :; done; /bin/echo other; : >written; wait $!; } >got'
-with hidden 'job "echo one; until [ -e written ]; do :; done; echo more" "echo two" >>in'
-exec 8>>"$work/hidden/in" # outside of the node's pid namespace
-wait_quietly 60 grep -q one "$work/hidden/in" && echo other >&8 && : >"$work/hidden/written"
+# The job's user cannot see what root's process writes through the same descriptor.
+with stranger 'chmod 777 .; exec setpriv --reuid=65534 --regid=65534 --clear-groups --inh-caps=+setuid --ambient-caps=+setuid bash -c "
+	exec >got; setpriv --reuid=0 sh -c \"echo other; : >written; exec sleep 1000\" & until [ -e written ]; do :; done
+	exec setpriv --inh-caps=-all sh -c \"job echo\\ one :; exit\""'
 # A reader keeps a lease from telling whether there is a writer, too.
-with common 'chmod 666 in; exec 6<in; job "echo one; until [ -e written ]; do :; done; echo more" "echo two" >>in 6<&-; exit'
-exec 7>>"$work/common/in"
-wait_quietly 60 grep -q one "$work/common/in" && echo other >&7 && : >"$work/common/written"
-with alone 'chmod 666 in; job "echo one" "echo two" >>in'
+with common 'chmod 666 in; exec 6<in; job "echo one" "echo two" >in 6<&-; exit'
+with alone 'chmod 666 in; job "echo one" "echo one; echo two" >in'
 if command -v bindfs >/dev/null && [ -e /dev/fuse ]; then # as NFS, whose other clients cannot be seen
 	mkdir "$work/server" "$work/client"
 	on n1 bindfs -o attr_timeout=0 "$work/server" "$work/client" 7>&- 8>&- 9>&-
-	with served 'job "echo one; until [ -e written ]; do :; done; [ -s ../client/log ] && echo more" "echo two" >>../client/log'
-	wait_quietly 60 grep -q one "$work/server/log" && echo other >>"$work/server/log" && : >"$work/served/written"
+	with served 'job "echo one" "echo two" >../client/log'
 fi
 with changed 'job "read -r; echo 1 >in" cat <in >got'
 with pipe 'cat in | job "read -r" cat >got'
@@ -56,6 +61,9 @@ with unread 'cat in | job : cat >got'
 with socket "$python"' -c "import socket, subprocess, sys; a, b = socket.socketpair(); a.send(b\"1\n2\n\"); a.close()
 sys.exit(subprocess.call([\"job\", \"read -r\", \"cat\"], stdin=b) % 256)" >got'
 with piped 'job "echo one" "echo two" | cat >got'
+with unwritten 'job : "echo two" | cat >got'
+with teed 'REPEAT=1 job "echo one" "echo two" | cat >got'
+with logged "$python"' -c "import subprocess; print(subprocess.check_output([\"job\", \"echo one\", \"echo two\"], text=True))" >got'
 with typed 'mkfifo keys; exec 3<>keys; echo 1 >&3; script -qefc "job \"read -r\" \"echo two\" 3<&-" /dev/null <&3 >got'
 with untyped 'script -qefc "job : \": >again\"" /dev/null <>'"$work/never"' >got'
 # The shell reads its commands from the job's terminal.
@@ -66,7 +74,7 @@ for name in "${names[@]}"; do
 		bad "$name does not get to n2"
 	fi
 done
-echo other >>"$work/visitor/in"
+echo other >>"$work/visitor/got"
 wait_quietly 60 test -e "$work/sibling/written"
 echo ': >read' >"$work/background/keys"
 wait_quietly 60 test -e "$work/background/read"
@@ -74,15 +82,25 @@ godwit sandbox kill n2 all
 
 left input 0 got "2 3 1 2 3"
 left output 0 got "before out err after"
-left append 0 in "1 2 3 new"
-left both 0 got "1 2 3"
-left visitor 0 in "1 2 3 one other two"
-left sibling 0 got "one other two"
-left hidden 0 in "1 2 3 one other more two"
-left common 0 in "1 2 3 one other more two"
-left alone 0 in "1 2 3 two"
-[ ! -d "$work/served" ] || left served 0 ../server/log "one other more two"
-for name in visitor sibling hidden common; do told $name "standard output (a file that others may have written to)"; done
+left same 0 got "1 2 3 4"
+is "a copy that has come again is removed" "" "$(find "$work/same" -name '*.lost-*')"
+left resumes 74 got "3 4"
+is "what has not come again is kept" "1 2" "$(cat "$work"/resumes/got.lost-* | xargs)"
+told resumes "it is in $work/resumes/got.lost-"
+left allowed 0 got "1 2 3 4"
+left append 137 in "1 2 3 one"
+told append "has been appended to, so that output could repeat; --repeat-output allows that"
+left appends 0 in "1 2 3 one two"
+left fifth 137 in "1 2 3 one"
+left silent 0 in "1 2 3 two"
+left both 137 in "1 7 3"
+left visitor 137 got "one other"
+left sibling 137 got "one other"
+left stranger 137 got "other one"
+left common 137 in "one"
+left alone 0 in "one two"
+[ ! -d "$work/served" ] || left served 137 ../server/log "one"
+for name in visitor sibling stranger common; do told $name "perhaps also by another process"; done
 left changed 137 got ""
 told changed "does not begin again, as its standard input (a file) has been changed"
 left pipe 137 got ""
@@ -92,13 +110,23 @@ grep -q "may have been read" "$work/unread/err" || left unread 0 got "1 2 3" # a
 left socket 247 got ""
 told socket "will not begin again if it is lost"
 told socket "(a socket) may have been read from"
-left piped 0 got "one two"
-told piped "standard output (a pipe) stays there, so that output repeats"
+left piped 137 got "one"
+wait_quietly 120 test -s "$work/unwritten/status"
+grep -q "may have been written" "$work/unwritten/err" || left unwritten 0 got "two"
+left logged 0 got "one two"
+left teed 0 got "one two"
+told teed "standard output (a pipe) stays there, so that output repeats"
 wait_quietly 120 test -s "$work/typed/status"
 told typed "(a terminal) has been read from" got
 wait_for "a terminal that was not read is no obstacle" 120 test -e "$work/untyped/again"
 wait_for "its output repeats" 60 grep -q "standard output (a terminal)" "$work/untyped/got"
 wait_for "what the shell has read is no obstacle" 60 test -e "$work/background/again"
 echo exit >"$work/background/keys"
-expect "only the losses that were not made good are shown" n1 Cluster '{}' "len(r['lost']) == $(cat "$work"/*/{err,got} | grep -ac 'it does not begin again')"
+
+echo "# many jobs that read a pipe"
+start many n1 bash -c 'sleep 1000 | { for i in $(seq 40); do godwit run --home --retry 1 sleep 1004 <&0 & done; wait; }'
+wait_for "all run" 60 on n1 sh -c '[ "$(pgrep -cfx "sleep 1004")" = 40 ]'
+instances=$(on n1 sh -c 'for p in $(pgrep -x godwit); do ls -l /proc/$p/fd; done | grep -c inotify')
+if [ "$instances" -le 32 ]; then ok "they leave inotify instances"; else bad "they take $instances inotify instances"; fi
+expect "only the caller's losses that were not made good are shown" n1 Cluster '{}' "len(r['lost']) + 1 == $(cat "$work"/*/{err,got} | grep -ac 'it does not begin again')"
 result
