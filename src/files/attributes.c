@@ -52,7 +52,7 @@ void tree_changed(struct tree *t, const struct inode *i)
 void tree_doubt(struct tree *t, const struct inode *i)
 {
 	tree_changed(t, i);
-	(void)fuse_lowlevel_notify_inval_inode(t->mount.session, (uintptr_t)i, -1, 0); /* waits for no page */
+	(void)fuse_lowlevel_notify_inval_inode(i->mount->session, (uintptr_t)i, -1, 0); /* waits for no page */
 }
 
 /* After each doubt the kernel discards the answers that are under way, and their askers go on with the old size. So

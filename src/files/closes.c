@@ -14,7 +14,6 @@
 #include "tree.h"
 
 #define WAITERS_MOST 256 /* of one user; further ones are let go at once */
-#define REQUESTS_MOST 4096 /* of the kernel, that are read for one waiter */
 #define BAR_NS (50 * NSEC_PER_MSEC) /* for the closer to run again */
 
 struct closes_bar {
@@ -59,13 +58,6 @@ static void let_go(struct closes *all)
 	}
 }
 
-/* The kernel has queued the RELEASE before close() returned, but we may not have read it yet. */
-static void read_requests(struct mount *m)
-{
-	for (int i = 0; i < REQUESTS_MOST && fuse_session_receive_buf(m->session, &m->request) > 0; i++)
-		fuse_session_process_buf(m->session, &m->request);
-}
-
 static void connected(void *arg, int listening, uint32_t events)
 {
 	struct tree *t = arg;
@@ -78,7 +70,7 @@ static void connected(void *arg, int listening, uint32_t events)
 
 	if (fd < 0 || sock_peer_cred(fd, &pid, &uid, &gid) < 0)
 		return;
-	read_requests(&t->mount);
+	tree_read_requests(t); /* The kernel has queued the RELEASE before close() returned. */
 	for (w = t->closes.waiters; w; w = w->next)
 		others += w->uid == uid;
 	w = others < WAITERS_MOST ? malloc(sizeof(*w)) : NULL;
@@ -180,7 +172,7 @@ static void bar_is_over(void *arg)
 	_cleanup_free_ struct closes_bar *b = arg;
 
 	if (b->file)
-		read_requests(&b->tree->mount);
+		tree_read_requests(b->tree);
 	if (b->file)
 		closes_lift_bar(b->file);
 }

@@ -158,7 +158,7 @@ static bool store(struct tree *t, const struct inode *i, const struct wire_bytes
 
 	v.buf[0].mem = (void *)data->data;
 	return t->stores && !i->was_open && data->len && i->lent_size == data->len &&
-	       fuse_lowlevel_notify_store(t->mount.session, (uintptr_t)i, 0, &v, 0) == 0;
+	       fuse_lowlevel_notify_store(i->mount->session, (uintptr_t)i, 0, &v, 0) == 0;
 }
 
 static void set_up(struct call *c, const struct wire_files_answer *a, struct inode *i, const struct wire_file_entry *e)
@@ -359,7 +359,7 @@ void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	}
 	*c = (struct call){.tree = t, .req = req, .file = f};
-	notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
+	notice_content(t->notices, f->inode, 0, 0);
 	notices_then(t->notices, (uintptr_t)f->inode, released, c);
 }
 
@@ -388,7 +388,7 @@ void data_wanted(void *arg, void *file, bool asked)
 		f->inode->kept = false;
 		tree_changed(t, f->inode);
 		buf_release(&f->content);
-		notice_content(t->notices, (uintptr_t)f->inode, 0, 0);
+		notice_content(t->notices, f->inode, 0, 0);
 	}
 	f->notices++;
 	notices_then(t->notices, (uintptr_t)f->inode, forgotten, f);
@@ -412,7 +412,6 @@ struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 static void was_read(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
-	fuse_ino_t ino = (uintptr_t)c->inode;
 	bool again;
 
 	c->file->kept |= c->file->cached && a->kept & FILES_KEPT;
@@ -423,7 +422,7 @@ static void was_read(void *arg, const struct wire_files_answer *a)
 	}
 	(void)fuse_reply_buf(c->req, (const char *)a->data.data, a->data.len);
 	if (again) /* right now, but nobody tells when that changes */
-		notice_content(c->tree->notices, ino, (off_t)c->at, (off_t)c->size);
+		notice_content(c->tree->notices, c->inode, (off_t)c->at, (off_t)c->size);
 	call_free(c);
 }
 

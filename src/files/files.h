@@ -18,7 +18,7 @@
  *
  * For MAKE and OPEN, uid has the bits that the caller's umask has taken from mode: a default ACL overrides it. */
 enum files_what {
-	FILES_LOOK = 1, /* the entry of path */
+	FILES_LOOK = 1, /* the entry of path; value: the device of the node's root directory */
 	FILES_CHANGE, /* flags: enum files_change; mode, uid, gid, size, atime_ns, mtime_ns */
 	FILES_MAKE, /* mode with its kind, at: a device's number, other: where a symbolic link leads to */
 	FILES_REMOVE, /* flags: those of unlinkat(2) */
@@ -90,8 +90,8 @@ static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
 	return h;
 }
 
-/* The inode number that a file of a node has in /mfs. All of the tree has one device number, so that files of different
- * file systems need different ones there. */
+/* The inode number that a file of a node has in /mfs. The roots of all nodes share a device number, and so do all
+ * files for a process that does not see the mounts of submounts.h. */
 static inline uint64_t files_ino(const char *node, uint64_t dev, uint64_t ino)
 {
 	return files_hash(dev, node) * 0x9e3779b97f4a7c15ULL + ino;

@@ -6,6 +6,7 @@
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "files.h"
 
 #define MANY 16384 /* inodes, of some 200 bytes each */
@@ -106,7 +107,9 @@ uint64_t inode_identity(const struct inode *i)
 /* mkdir(2) does not look again after ESTALE from a lookup, and cp(1) goes on from a descriptor of O_PATH. */
 uint64_t inode_identity_as_parent(const struct inode *dir)
 {
-	return clock_mono_ns() > dir->looked_ns + BY_PATH_NS ? inode_identity(dir) : 0;
+	const struct inode *named = dir->name && !*dir->name ? dir->parent : dir;
+
+	return clock_mono_ns() > named->looked_ns + BY_PATH_NS ? inode_identity(dir) : 0;
 }
 
 bool inode_is(const struct inode *i, const struct wire_file_entry *e)
@@ -127,7 +130,9 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 		if (!i)
 			return NULL;
 		*i = (struct inode){.node = parent->node,
+				    .mount = parent->mount,
 				    .verbatim = parent->verbatim,
+				    .directory = S_ISDIR(e->mode),
 				    .serial = ++all->serial,
 				    .dev = e->dev,
 				    .ino = e->ino,
@@ -141,12 +146,18 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 	return i;
 }
 
-struct inode *inode_top(struct inodes *all, const char *node, bool verbatim)
+struct inode *inode_find(const struct inodes *all, const struct inode *parent, const char *name)
+{
+	return all->size ? *find(all, parent, name) : NULL;
+}
+
+struct inode *inode_top(struct inodes *all, struct mount *mount, const char *node, bool verbatim)
 {
 	struct inode *i = calloc(1, sizeof(*i));
 
 	if (i)
-		*i = (struct inode){.node = node, .serial = ++all->serial, .top = true, .verbatim = verbatim};
+		*i = (struct inode){
+		    .node = node, .mount = mount, .serial = ++all->serial, .top = true, .verbatim = verbatim};
 	return i;
 }
 
@@ -200,9 +211,11 @@ int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX
 		n = strlen(part);
 		if (n + 1 > at)
 			return ENAMETOOLONG;
-		at -= n + 1;
-		ret[at] = '/';
-		memcpy(ret + at + 1, part, n);
+		if (n) { /* The root of a submount has an empty name. */
+			at -= n + 1;
+			ret[at] = '/';
+			memcpy(ret + at + 1, part, n);
+		}
 		if (!name)
 			i = i->parent;
 	}

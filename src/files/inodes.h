@@ -20,6 +20,7 @@
 #define DIR_SECONDS 0.25
 
 struct file;
+struct mount;
 
 struct inode {
 	struct inode *next; /* of the same hash */
@@ -27,6 +28,7 @@ struct inode {
 	char *name;
 	char *target; /* of a symbolic link, as the kernel is told it; nullptr if it may not be read */
 	const char *node;
+	struct mount *mount; /* the connection by which the kernel knows it */
 	uint64_t dev, ino, born_ns; /* of the file there */
 	uint64_t serial; /* no other one has had it */
 	uint64_t lookups; /* of the kernel */
@@ -34,6 +36,8 @@ struct inode {
 	uint32_t children; /* that have it as parent */
 	bool top; /* the root of a node */
 	bool verbatim; /* it lies in the view of FILES_VERBATIM */
+	bool directory;
+	bool mount_point; /* submounts.h */
 	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
 	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */
@@ -57,8 +61,9 @@ struct inodes {
 /* The inode of that name, for the file that the entry describes; the kernel is told of it once more. NULL: no memory.
  */
 struct inode *inode_look(struct inodes *all, struct inode *parent, const char *name, const struct wire_file_entry *e);
+struct inode *inode_find(const struct inodes *all, const struct inode *parent, const char *name); /* NULL: none */
 /* The root of a node. node stays the caller's, and must stay. */
-struct inode *inode_top(struct inodes *all, const char *node, bool verbatim);
+struct inode *inode_top(struct inodes *all, struct mount *mount, const char *node, bool verbatim);
 void inode_forget(struct inodes *all, struct inode *i, uint64_t lookups);
 /* It may be freed if nothing holds it: its last file was closed. */
 void inode_loose(struct inodes *all, struct inode *i);

@@ -50,7 +50,8 @@ void listing_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	m.flags = 0;
 	m.owner = inode_identity(c->inode);
-	error = inode_path(c->inode, NULL, path);
+	/* The caller does not see the mount on it, and could not tell that it leaves its file system. */
+	error = c->inode->mount_point ? EXDEV : inode_path(c->inode, NULL, path);
 	m.path = wire_str(path);
 	ask_open(c, &m, error, dir_opened);
 }

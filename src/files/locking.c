@@ -52,7 +52,7 @@ static void catch_up(struct call *c, const struct wire_files_answer *a)
 
 	tree_changed(c->tree, c->inode);
 	if (file_has_lost_lease(c->file)) /* another one's private mapping may have left pages */
-		notice_content(c->tree->notices, (uintptr_t)c->inode, 0, 0);
+		notice_content(c->tree->notices, c->inode, 0, 0);
 	if (tree_entry(a, &e))
 		tree_is_now(c->tree, c->inode, &e);
 	else /* the lock is held, although the file cannot be examined */

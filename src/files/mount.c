@@ -5,23 +5,56 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 #include "../base/file.h"
 
 #define IN_A_ROW 64 /* requests; then the links have their turn */
 
+static const struct mount *serving;
+static thread_local bool answers_init;
+
+static ssize_t read_request(int fd, void *to, size_t size, void *arg)
+{
+	ssize_t n = read(fd, to, size);
+
+	answers_init = n > 0 && ((const struct fuse_in_header *)to)->opcode == FUSE_INIT;
+	return n;
+}
+
+/* libfuse 3.14 does not pass FUSE_CAP_PARALLEL_DIROPS on, so a lookup would wait for any other in its directory. */
+static ssize_t write_answer(int fd, struct iovec *parts, int n, void *arg)
+{
+	if (answers_init && n == 2 && parts[1].iov_len == sizeof(struct fuse_init_out))
+		((struct fuse_init_out *)parts[1].iov_base)->flags |= FUSE_PARALLEL_DIROPS;
+	answers_init = false;
+	return writev(fd, parts, n);
+}
+
+const struct mount *mount_of_request(void)
+{
+	return serving;
+}
+
+void mount_serve(struct mount *m, int most)
+{
+	serving = m;
+	for (int i = 0; i < most && fuse_session_receive_buf(m->session, &m->request) > 0; i++)
+		fuse_session_process_buf(m->session, &m->request);
+}
+
 static void event(void *arg, int fd, uint32_t events)
 {
 	struct mount *m = arg;
 
-	for (int i = 0; i < IN_A_ROW && fuse_session_receive_buf(m->session, &m->request) > 0; i++)
-		fuse_session_process_buf(m->session, &m->request);
+	mount_serve(m, IN_A_ROW);
 	if (m->awake)
 		awake_stay(m->loop);
 	if (fuse_session_exited(m->session)) /* somebody has unmounted it */
@@ -50,15 +83,18 @@ bool mount_would_hide(const char *dir)
 	return false;
 }
 
-int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct fuse_lowlevel_ops *ops, void *arg,
-	       struct err *e)
+int mount_open(struct mount *m, struct loop *loop, const char *dir, const char *node,
+	       const struct fuse_lowlevel_ops *ops, void *arg, struct err *e)
 {
-	static char name[] = "godwit-files", option[] = "-o", options[] = "allow_other,fsname=godwit,subtype=godwit";
+	static const struct fuse_custom_io io = {.read = read_request, .writev = write_answer};
+	char name[] = "godwit-files", option[] = "-o", options[128] = "allow_other,fsname=godwit,subtype=godwit";
 	char *argv[] = {name, option, options, NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
 	int fd, r;
 
 	*m = (struct mount){.loop = loop, .arg = arg};
+	if (node) /* The colon tells df that it is remote. */
+		(void)snprintf(options, sizeof(options), "allow_other,fsname=%s:,subtype=godwit-fs", node);
 	if (access("/dev/fuse", F_OK) < 0)
 		return err_set(e, -ENODEV, "this kernel or container has no /dev/fuse");
 	unmount_dead(dir);
@@ -74,7 +110,10 @@ int mount_open(struct mount *m, struct loop *loop, const char *dir, const struct
 		return err_set(e, -EPERM, "%s cannot be mounted", dir);
 	}
 	fd = fuse_session_fd(m->session);
-	if (fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) == 0)
+	(void)mount(NULL, dir, NULL, MS_SHARED, NULL); /* Mounts below it have to reach other mount namespaces. */
+	m->dir = strdup(dir);
+	if (m->dir && fuse_session_custom_io(m->session, &io, fd) == 0 &&
+	    fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) == 0)
 		m->watch = loop_add_fd(loop, fd, EPOLLIN, event, m);
 	if (m->watch)
 		return 0;
@@ -103,4 +142,5 @@ void mount_close(struct mount *m)
 	fuse_session_unmount(m->session);
 	fuse_session_destroy(take_ptr(m->session));
 	free(take_ptr(m->request.mem));
+	free(take_ptr(m->dir));
 }

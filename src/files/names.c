@@ -34,10 +34,10 @@ static void ask_in_directory(struct call *c, struct wire_files_ask *m, remote_fn
 	call_ask(c, m, fn);
 }
 
-/* Takes over the lookup that inode_look() has counted for i, which may be NULL. */
-static void give_inode(struct call *c, struct inode *i, const struct wire_file_entry *e)
+void names_give(struct call *c, struct inode *i, const struct wire_file_entry *e)
 {
-	struct fuse_entry_param p = {.ino = (uintptr_t)i, .entry_timeout = S_ISDIR(e->mode) ? DIR_SECONDS : 0};
+	struct fuse_entry_param p = {.ino = (uintptr_t)i,
+				     .entry_timeout = i && i->directory && i->name ? DIR_SECONDS : 0};
 
 	if (!i) {
 		call_fail(c, ENOMEM);
@@ -54,7 +54,7 @@ static void give_inode(struct call *c, struct inode *i, const struct wire_file_e
 
 static void give_entry(struct call *c, const struct wire_file_entry *e)
 {
-	give_inode(c, inode_look(&c->tree->inodes, c->parent, c->name, e), e);
+	names_give(c, inode_look(&c->tree->inodes, c->parent, c->name, e), e);
 }
 
 static void reply_entry(void *arg, const struct wire_files_answer *a)
@@ -70,25 +70,68 @@ static void reply_entry(void *arg, const struct wire_files_answer *a)
 	i = inode_look(&c->tree->inodes, c->parent, c->name, &e);
 	if (i && S_ISLNK(e.mode) && link_set_target(i, c->tree->dir, a->data))
 		inode_forget(&c->tree->inodes, take_ptr(i), 1);
-	give_inode(c, i, &e);
+	names_give(c, i, &e);
+}
+
+/* The next request on the directory, or on a name in it, asks its node again. */
+static void give_known_directory(fuse_req_t req, struct inode *i)
+{
+	struct tree *t = fuse_req_userdata(req);
+	struct fuse_entry_param p = {.ino = (uintptr_t)i};
+
+	if (!i || !i->directory) {
+		(void)fuse_reply_err(req, ENOENT);
+		return;
+	}
+	tree_stat(i, &(struct wire_file_entry){.dev = i->dev, .ino = i->ino, .mode = S_IFDIR, .links = 2}, &p.attr);
+	i->lookups++;
+	if (fuse_reply_entry(req, &p) == -ENOENT)
+		inode_forget(&t->inodes, i, 1);
+}
+
+/* When a lookup fails, the kernel detaches all mounts below that name, for all users. So it must not fail for want of
+ * rights or of an answer. Remote commands have mounts on the top directories, and all these names are public. */
+static void fail_lookup(fuse_req_t req, const struct inode *parent, const char *name, int error)
+{
+	const struct tree *t = fuse_req_userdata(req);
+	struct inode *i = error == EACCES || error == EIO ? inode_find(&t->inodes, parent, name) : nullptr;
+
+	if (i && i->directory && ((parent->top && i->verbatim) || submounts_lie_below(t, i)))
+		give_known_directory(req, i);
+	else
+		(void)fuse_reply_err(req, error);
 }
 
 static void looked_up(void *arg, const struct wire_files_answer *a)
 {
+	struct call *c = arg;
 	struct wire_file_entry e;
 
-	if (tree_entry(a, &e) && S_ISREG(e.mode))
-		reopen_hold(arg, &e, give_entry);
-	else
-		reply_entry(arg, a);
+	if (!tree_entry(a, &e)) {
+		fail_lookup(c->req, c->parent, c->name, a->error ? -a->error : EIO);
+		call_free(c);
+	} else if (S_ISDIR(e.mode) && e.dev != (c->parent->top ? a->value : c->parent->dev)) {
+		submounts_cross(c, &e, a->value);
+	} else if (S_ISREG(e.mode)) {
+		reopen_hold(c, &e, give_entry);
+	} else {
+		reply_entry(c, a);
+	}
 }
 
 static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct wire_files_ask m = {.what = FILES_LOOK};
+	const struct tree *t = fuse_req_userdata(req);
+	struct inode *staged = submounts_find_staged(req, tree_inode(parent), name);
 	char path[PATH_MAX + 1];
 	struct call *c;
+	int error;
 
+	if (staged || (errand_of(req) && parent != FUSE_ROOT_ID)) {
+		give_known_directory(req, staged ?: inode_find(&t->inodes, tree_inode(parent), name));
+		return;
+	}
 	if (parent == FUSE_ROOT_ID) {
 		root_look_up(req, name);
 		return;
@@ -97,7 +140,10 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (!c)
 		return;
 	m.path = wire_str(path);
-	ask_in_directory(c, &m, looked_up);
+	m.owner = inode_identity_as_parent(c->parent);
+	error = remote_ask_for(c->remote, fuse_req_ctx(req)->pid, &m, looked_up, c);
+	if (error)
+		looked_up(c, &(struct wire_files_answer){.error = -error});
 }
 
 static void forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups)

@@ -14,6 +14,7 @@
 
 struct notice {
 	struct notice *next;
+	struct fuse_session *session;
 	off_t at, len;
 	notice_fn done; /* instead of the above */
 	void *arg;
@@ -27,7 +28,6 @@ struct queue {
 };
 
 struct notices {
-	struct fuse_session *session;
 	int told[2]; /* pipe: notices whose function is to be called */
 	pthread_mutex_t lock; /* of the rest */
 	pthread_cond_t more;
@@ -54,7 +54,7 @@ static void work_off(struct notices *n, struct queue *q)
 		if (o->done)
 			(void)!write(n->told[1], o, sizeof(*o));
 		else /* -ENOENT: it has none */
-			(void)fuse_lowlevel_notify_inval_inode(n->session, q->ino, o->at, o->len);
+			(void)fuse_lowlevel_notify_inval_inode(o->session, q->ino, o->at, o->len);
 		(void)pthread_mutex_lock(&n->lock);
 	}
 	(void)tdelete(q, &n->queues, by_ino);
@@ -155,9 +155,9 @@ static bool add(struct notices *n, fuse_ino_t ino, struct notice notice)
 	return q;
 }
 
-void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len)
+void notice_content(struct notices *n, const struct inode *i, off_t at, off_t len)
 {
-	(void)add(n, ino, (struct notice){.at = at, .len = len});
+	(void)add(n, (uintptr_t)i, (struct notice){.session = i->mount->session, .at = at, .len = len});
 }
 
 void notices_then(struct notices *n, fuse_ino_t ino, notice_fn done, void *arg)
@@ -166,15 +166,14 @@ void notices_then(struct notices *n, fuse_ino_t ino, notice_fn done, void *arg)
 		done(arg);
 }
 
-int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session)
+int notices_new(struct notices **ret, struct loop *loop)
 {
 	struct notices *n = calloc(1, sizeof(*n));
 	int r;
 
 	if (!n)
 		return -ENOMEM;
-	*n = (struct notices){
-	    .session = session, .last = &n->first, .lock = PTHREAD_MUTEX_INITIALIZER, .more = PTHREAD_COND_INITIALIZER};
+	*n = (struct notices){.last = &n->first, .lock = PTHREAD_MUTEX_INITIALIZER, .more = PTHREAD_COND_INITIALIZER};
 	if (pipe2(n->told, O_CLOEXEC) < 0 || fcntl(n->told[0], F_SETFL, O_NONBLOCK) < 0 ||
 	    !loop_add_fd(loop, n->told[0], EPOLLIN, told, n))
 		return -EMFILE;

@@ -8,15 +8,16 @@
 #define GODWIT_FILES_NOTICE_H
 
 #include "../base/loop.h"
+#include "inodes.h"
 #include "mount.h"
 
 struct notices;
 
 typedef void (*notice_fn)(void *arg); /* is called by the loop */
 
-int notices_new(struct notices **ret, struct loop *loop, struct fuse_session *session) _must_check_;
+int notices_new(struct notices **ret, struct loop *loop) _must_check_;
 /* len 0: to the end. */
-void notice_content(struct notices *n, fuse_ino_t ino, off_t at, off_t len);
+void notice_content(struct notices *n, const struct inode *i, off_t at, off_t len);
 /* Calls done when the kernel has forgotten what it was told to of that file so far; that may be at once. */
 void notices_then(struct notices *n, fuse_ino_t ino, notice_fn done, void *arg);
 

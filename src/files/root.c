@@ -77,8 +77,8 @@ static void add_node(struct tree *t, const char *name, bool self)
 	if (!n)
 		return;
 	(void)snprintf(n->name, sizeof(n->name), "%s", name);
-	n->top = self ? NULL : inode_top(&t->inodes, n->name, false);
-	n->verbatim_top = self ? NULL : inode_top(&t->inodes, n->name, true);
+	n->top = self ? NULL : inode_top(&t->inodes, &t->mount, n->name, false);
+	n->verbatim_top = self ? NULL : inode_top(&t->inodes, &t->mount, n->name, true);
 	n->link = LINK_NODES + t->n_nodes;
 	if (self || (n->top && n->verbatim_top)) {
 		t->nodes[t->n_nodes++] = n;

@@ -151,6 +151,11 @@ int serving_add_entry(struct scratch *s, struct asked *q, const char *path)
 
 int serve_look(struct scratch *s, struct asked *q)
 {
+	static thread_local struct stat root;
+
+	if (!root.st_mode && stat("/", &root) < 0)
+		return -errno;
+	q->a->value = root.st_dev;
 	return serving_add_entry(s, q, q->path);
 }
 

@@ -49,7 +49,7 @@ static bool read_mounts(void)
 	trees.n = 0;
 	rewind(trees.mounts);
 	while (getline(&line, &cap, trees.mounts) > 0)
-		if (strstr(line, " - fuse.godwit ") && sscanf(line, "%*u %*u %u:%u", &major, &minor) == 2 &&
+		if (strstr(line, " - fuse.godwit") && sscanf(line, "%*u %*u %u:%u", &major, &minor) == 2 &&
 		    minor != state.stx_dev_minor && !add_device(makedev(major, minor)))
 			return false;
 	return feof(trees.mounts);

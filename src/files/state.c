@@ -526,7 +526,7 @@ static const struct fuse_lowlevel_ops ops = {
 int state_open(struct state *s, struct loop *loop, const char *run, const char *dir, struct err *e)
 {
 	*s = (struct state){.loop = loop, .run = run};
-	return mount_open(&s->mount, loop, dir, &ops, s, e);
+	return mount_open(&s->mount, loop, dir, NULL, &ops, s, e);
 }
 
 void state_close(struct state *s)

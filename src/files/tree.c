@@ -7,6 +7,8 @@
 #include "../base/log.h"
 #include "files.h"
 
+constexpr int REQUESTS_MAX = 4096; /* of one connection, for tree_read_requests() */
+
 static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	if (ino == FUSE_ROOT_ID)
@@ -61,10 +63,36 @@ static void after_each(void *arg)
 	remotes_flush(&t->remotes);
 }
 
-int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e)
+int tree_mount(struct tree *t, struct mount *m, const char *dir, const char *node, struct err *e)
 {
 	struct fuse_lowlevel_ops ops = {
 	    .init = init, .opendir = open_dir, .readdir = read_dir, .fsyncdir = sync_dir, .releasedir = release_dir};
+	int r;
+
+	names_ops(&ops);
+	attributes_ops(&ops);
+	data_ops(&ops);
+	locking_ops(&ops);
+	r = mount_open(m, t->loop, dir, node, &ops, t, e);
+	if (r < 0)
+		return r;
+	r = mount_allow_readahead(dir, FILES_DATA_MAX);
+	if (r < 0 && !node)
+		log_info("large files in %s are read more slowly, as /sys/class/bdi cannot be written: %s", dir,
+			 strerror(-r));
+	m->awake = true;
+	return 0;
+}
+
+void tree_read_requests(struct tree *t)
+{
+	mount_serve(&t->mount, REQUESTS_MAX);
+	for (struct volume *v = t->submounts.volumes; v; v = v->next)
+		mount_serve(&v->mount, REQUESTS_MAX);
+}
+
+int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e)
+{
 	int r;
 
 	*t = (struct tree){.loop = loop,
@@ -74,20 +102,14 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 			   .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .arg = t}};
 	if (!t->told)
 		return err_set(e, -ENOMEM, "out of memory");
-	names_ops(&ops);
-	attributes_ops(&ops);
-	data_ops(&ops);
-	locking_ops(&ops);
-	r = mount_open(&t->mount, loop, dir, &ops, t, e);
+	r = errands_open(t) ?: submounts_open(t);
+	if (r < 0)
+		return err_set(e, r, "the mounts of other nodes cannot be prepared in %s: %s", run, strerror(-r));
+	r = tree_mount(t, &t->mount, dir, nullptr, e);
 	if (r < 0)
 		return r;
-	r = mount_allow_readahead(dir, FILES_DATA_MAX);
-	if (r < 0)
-		log_info("large files in %s are read more slowly, as /sys/class/bdi cannot be written: %s", dir,
-			 strerror(-r));
-	t->mount.awake = true;
 	loop_after_each(loop, after_each, t);
-	r = notices_new(&t->notices, loop, t->mount.session);
+	r = notices_new(&t->notices, loop);
 	return r < 0 ? err_set(e, r, "no thread can be started") : 0;
 }
 
@@ -95,4 +117,5 @@ void tree_close(struct tree *t)
 {
 	closes_end(t);
 	mount_close(&t->mount);
+	submounts_close(t);
 }

@@ -11,11 +11,13 @@
 #include "../base/err.h"
 #include "../base/loop.h"
 #include "closes.h"
+#include "errand.h"
 #include "inodes.h"
 #include "mount.h"
 #include "notice.h"
 #include "readers.h"
 #include "remote.h"
+#include "submounts.h"
 #include "told.h"
 
 struct tree_node {
@@ -30,6 +32,8 @@ struct tree {
 	const char *run; /* of the daemon */
 	const char *dir; /* where the tree is mounted */
 	struct mount mount;
+	struct submounts submounts;
+	struct errands errands;
 	struct remotes remotes;
 	struct notices *notices;
 	struct inodes inodes;
@@ -76,6 +80,7 @@ struct file {
 
 /* A request of the kernel that waits for another node. */
 struct call {
+	struct call *next; /* that waits for the same errand */
 	struct tree *tree;
 	fuse_req_t req;
 	struct remote *remote;
@@ -87,6 +92,7 @@ struct call {
 	unsigned flags;
 	struct loop_watch *again; /* a lock is tried again */
 	struct wire_files_ask lock;
+	struct wire_file_entry entry; /* of a mount point */
 	char name[NAME_MAX + 1], new_name[NAME_MAX + 1];
 };
 
@@ -111,6 +117,8 @@ int call_names(const struct call *c, const struct file *f, char path[static PATH
 
 /* names.c */
 void names_ops(struct fuse_lowlevel_ops *ops);
+/* Answers a lookup with i, whose count of lookups includes this one. NULL stands for a lack of memory. */
+void names_give(struct call *c, struct inode *i, const struct wire_file_entry *e);
 
 /* attributes.c */
 void attributes_ops(struct fuse_lowlevel_ops *ops);
@@ -152,6 +160,9 @@ void locking_ops(struct fuse_lowlevel_ops *ops);
 
 /* tree.c */
 int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;
+/* Mounts a connection for the tree itself, or for a file system of that node. -errno with e. */
+int tree_mount(struct tree *t, struct mount *m, const char *dir, const char *node, struct err *e) _must_check_;
+void tree_read_requests(struct tree *t); /* serves those that the kernel has queued, on all connections */
 void tree_close(struct tree *t);
 
 #endif

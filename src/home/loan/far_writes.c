@@ -17,7 +17,7 @@
 #include "base/file.h"
 #include "base/settle.h"
 
-#define TYPE "fuse.godwit "
+#define TYPE "fuse.godwit"
 
 static void flush_all(pid_t pid)
 {

@@ -169,6 +169,23 @@ g cp -a "$far/links/absolute" "$far/links/copy"
 is "a copy on the same node has the same target" /run/whose "$(readlink links/copy)"
 is "the verbatim view changes none" "$(readlink links/{absolute,climbs})" "$(g readlink "/run/mfs/..n2$PWD"/links/{absolute,climbs})"
 
+echo "# mount points"
+mkdir -m 777 mounts mounts/{a,b,bound,crowded,late,made}
+on n2 sh -c 'cd mounts && for d in a b crowded late made; do mount -t tmpfs -o mode=777 none $d && echo kept >$d/file; done &&
+	mkdir a/deep && mount -t tmpfs none a/deep && touch a/deep/file && mount --bind b bound'
+says "one that is first met by mkdir" 0 "" g mkdir -p "$far/mounts/made/new"
+says "or by a descriptor of O_PATH" 1 "are the same file" g cp "$far/mounts/b/file" "$far/mounts/bound/"
+is "or by many at once has one device number" 1 "$(g sh -c 'for i in $(seq 12); do stat -c %d "$1/file" 2>&1 & done | uniq | wc -l' sh "$far/mounts/crowded")"
+says "a crawler that cannot get the mount stops there" 2 "cross-device" on n1 unshare -m ls "$far/mounts/late"
+crawl='cd "$1" && find . -xdev | sort && du -xa | cut -f 2 | sort && find . | sort'
+is "find and du see them as on their node" "$(on n2 sh -c "$crawl" sh mounts)" "$(g sh -c "$crawl" sh "$far/mounts" 2>&1)"
+is "a user who is refused there takes nobody's mount away" "/run/mfs/.n2$PWD/mounts/a" "$(on n1 sh -c 'cd "$1" && timeout 0.3 tail -f /dev/null
+	setpriv --reuid=54321 --regid=54321 --clear-groups stat "$1" 2>/dev/null; env pwd -P' sh "$far/mounts/a" 2>&1)"
+g rm -rf --one-file-system "$far/mounts" 2>/dev/null
+is "rm --one-file-system spares them" "kept kept" "$(on n2 cat mounts/a/file mounts/late/file | xargs)"
+on n2 umount mounts/late
+wait_for "one that goes there, goes here" 10 g sh -c '[ $(stat -c %d "$1" "$1/late" | uniq | wc -l) = 1 ]' sh "$far/mounts"
+
 echo "# what does not work across nodes"
 says "a locked directory excludes local processes" 1 "" g flock "$far/mine" flock -n "$far/mine" true
 says "but not those of its node" 0 "" g flock "$far/mine" godwit exec --node n2 flock -n mine true
@@ -247,6 +264,8 @@ time.sleep(0.5)
 os.listdir(sys.argv[1])
 time.sleep(61)
 os.listdir(sys.argv[1])' "$far" 2>&1)"
+	wait_for "unused mounts go" 120 on n1 sh -c '! grep -q /mounts/b /proc/mounts'
+	says "and come back" 1 "are the same file" g cp "$far/mounts/b/file" "$far/mounts/bound/"
 
 	echo "# a node that stands still for a minute"
 	g sh -c "echo before >$far/kept"
