@@ -79,7 +79,7 @@ bool cut_output_is_needless(int fd, off_t size)
 	bool any = false;
 
 	for (; f && fgets(line, sizeof(line), f); any = true)
-		if (strncmp(line, prefix, strlen(prefix)) != 0)
+		if (strncmp(line, prefix, strlen(prefix)) != 0 && strcmp(line, "Killed\n") != 0)
 			return false;
 	return any;
 }

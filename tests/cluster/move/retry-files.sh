@@ -39,7 +39,7 @@ with allowed 'REPEAT=1 job "seq 2" "seq 3 4" >got'
 with append 'job "echo one" "echo two" >>in'
 with appends 'REPEAT=1 job "echo one" "echo two" >>in'
 with fifth 'REPEAT=1 job "echo one >&5" "echo two >&5" 5>>in'
-with silent 'job "echo godwit: of another job >&2" "echo two" >>in 2>&1'
+with silent 'job "echo godwit: of another job; echo Killed" "echo two" >>in'
 with both 'job "read -r; echo 7 >&0" cat <>in >got'
 with visitor 'job "echo one" "echo two" >got'
 with sibling '{ job "echo one" "echo two" & until [ -e own ]; do :; done; /bin/echo other; : >written; wait $!; } >got'
@@ -92,7 +92,7 @@ left append 137 in "1 2 3 one"
 told append "has been appended to, so that output could repeat; --repeat-output allows that"
 left appends 0 in "1 2 3 one two"
 left fifth 137 in "1 2 3 one"
-left silent 0 in "1 2 3 two"
+left silent 0 in "1 2 3 Killed two"
 left both 137 in "1 7 3"
 left visitor 137 got "one other"
 left sibling 137 got "one other"
