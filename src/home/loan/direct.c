@@ -177,14 +177,6 @@ static int send_offer(struct deputy *d, struct direct_file *f, struct loan_tags 
 	return r < 0 ? r : 1;
 }
 
-/* By fscrypt. The host would keep it as plain text. */
-static bool is_encrypted(int fd)
-{
-	struct statx x;
-
-	return statx(fd, "", AT_EMPTY_PATH, 0, &x) < 0 || (x.stx_attributes & STATX_ATTR_ENCRYPTED);
-}
-
 /* The lease is only granted if the file is not open in another way, and tells when somebody opens it by /proc. Its
  * signal would follow an F_SETOWN or F_SETSIG of the process. */
 static int offer_temporary(struct deputy *d, struct direct_file *f, struct loan_tags *t, unsigned trips)
@@ -193,7 +185,7 @@ static int offer_temporary(struct deputy *d, struct direct_file *f, struct loan_
 	int own = f->own, r;
 
 	if (size > DIRECT_TEMPORARY_MOST / 2 || size > TEMPORARY_SMALL + (uint64_t)trips * TRIP_BYTES ||
-	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || is_encrypted(own) ||
+	    !direct_has_room(own, DIRECT_TEMPORARY_MOST) || quota_applies(own) || direct_is_encrypted(d->s, own) ||
 	    fcntl(own, F_GETOWN) || fcntl(own, F_GETSIG) || fcntl(own, F_SETLEASE, F_WRLCK) < 0)
 		return 0;
 	r = send_offer(d, f, t);

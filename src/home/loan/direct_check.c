@@ -23,6 +23,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -119,6 +120,57 @@ bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f)
 		return false;
 	f->kind = kind_of(s, f, (uint64_t)fs.f_type);
 	return f->kind != DIRECT_NONE;
+}
+
+/* Follows a block device's directory in sysfs down through partitions, LVM and RAID. cryptsetup(8) gives its devices a
+ * UUID that begins with CRYPT-. */
+static bool lies_on_encryption(const char *device, unsigned depth)
+{
+	_cleanup_closedir_ DIR *below = nullptr;
+	char path[PATH_MAX], uuid[8];
+	const struct dirent *e;
+
+	if (depth > 8 || access(device, F_OK) < 0)
+		return true;
+	(void)snprintf(path, sizeof(path), "%s/dm/uuid", device);
+	if (file_read_small(path, uuid, sizeof(uuid)) > 0 && strncmp(uuid, "CRYPT-", 6) == 0)
+		return true;
+	(void)snprintf(path, sizeof(path), "%s/partition", device);
+	if (access(path, F_OK) == 0) {
+		(void)snprintf(path, sizeof(path), "%s/..", device);
+		return lies_on_encryption(path, depth + 1);
+	}
+	(void)snprintf(path, sizeof(path), "%s/slaves", device);
+	below = opendir(path);
+	while (below && (e = readdir(below))) {
+		(void)snprintf(path, sizeof(path), "%s/slaves/%s", device, e->d_name);
+		if (e->d_name[0] != '.' && lies_on_encryption(path, depth + 1))
+			return true;
+	}
+	return false;
+}
+
+bool direct_is_encrypted(const struct shepherd *s, int own)
+{
+	char text[PATH_MAX];
+	struct statx x;
+	struct stat st;
+	dev_t device;
+
+	if (statx(own, "", AT_EMPTY_PATH, STATX_MNT_ID, &x) < 0 || (x.stx_attributes & STATX_ATTR_ENCRYPTED))
+		return true;
+	device = makedev(x.stx_dev_major, x.stx_dev_minor);
+	if (!x.stx_dev_major) { /* Btrfs names its disk only as the source of the mount. */
+		const char *source = proc_mount_source(s->pid, x.stx_mnt_id, text, sizeof(text)) == 0
+					 ? strchr(text, '/')
+					 : nullptr;
+
+		if (!source || stat(source, &st) < 0 || !S_ISBLK(st.st_mode))
+			return true;
+		device = st.st_rdev;
+	}
+	(void)snprintf(text, sizeof(text), "/sys/dev/block/%u:%u", major(device), minor(device));
+	return lies_on_encryption(text, 0);
 }
 
 bool direct_may_follow(struct shepherd *s, int fd)

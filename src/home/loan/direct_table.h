@@ -58,6 +58,8 @@ bool direct_has_number(const struct shepherd *s, int fd);
 
 /* Fills in all that one look at the open file tells. False: it is not for a host. */
 bool direct_look_at(struct shepherd *s, int fd, struct direct_file *f);
+/* Is the file on a disk that fscrypt or dm-crypt encrypts? A host would keep it as plain text. True if in doubt. */
+bool direct_is_encrypted(const struct shepherd *s, int own);
 bool direct_is_free(struct shepherd *s, int fd, struct direct_file *f); /* of other users; finds its numbers */
 /* False: it has a lease, which the host's open() would break, or a lock that stands for a flush. */
 bool direct_read_position(const struct shepherd *s, const struct direct_file *f, uint64_t *ret);

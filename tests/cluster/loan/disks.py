@@ -249,6 +249,22 @@ def encrypted(y: Yard) -> None:
                 assert there == leaves, where
 
 
+def on_dm_crypt(y: Yard) -> None:
+    """Nor does one on a partition of a logical volume on dm-crypt. Only sysfs pretends that, as the kernel may lack the module."""
+    with disk('ext4', 4 * SIZE) as place, contextlib.ExitStack() as stack:
+        tool('mount', '-t', 'tmpfs', 'none', '/sys/dev/block')
+        stack.callback(tool, 'umount', '/sys/dev/block')
+        device, volume = os.stat(place).st_dev, '/sys/dev/block/volume'
+        os.makedirs(f'{volume}/part/partition')
+        os.makedirs(f'{volume}/slaves/below/dm')
+        os.symlink('volume/part', f'/sys/dev/block/{os.major(device)}:{os.minor(device)}')
+        for uuid, leaves in ('LVM-1', True), ('CRYPT-LUKS2-1', False):
+            with open(f'{volume}/slaves/below/dm/uuid', 'w') as f:
+                f.write(uuid)
+            with temporary_on_host(y, place) as (_, _, there):
+                assert there == leaves, uuid
+
+
 def full_before_write(y: Yard) -> None:
     """Home lends a file at its open(), but not for long: the first write to a disk that has filled up meanwhile fails."""
     with disk('tmpfs') as place, guest(y) as g:
@@ -566,7 +582,7 @@ CASES = {
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
     'btrfs-fills-by-itself': ('btrfs', functools.partial(fills_by_itself, 'btrfs', '-mdup', 30000, 30000)),
     'xfs-fills-by-holes': ('xfs', functools.partial(fills_by_itself, 'xfs', '-bsize=4096', 16, 65536)),
-    'shuts-down': ('ext4', shuts_down), 'encrypted': ('ext4', encrypted),
+    'shuts-down': ('ext4', shuts_down), 'encrypted': ('ext4', encrypted), 'on-dm-crypt': ('ext4', on_dm_crypt),
     'host-fills-up': ('ext4', host_fills_up), 'host-shuts-down': ('xfs', host_shuts_down),
     'host-loses-pages': ('xfs', host_loses_pages), 'host-in-memory': ('ext4', host_in_memory),
     'full-before-write': ('tmpfs', full_before_write),
