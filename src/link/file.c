@@ -1,30 +1,71 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A link whose other end is a file: it records frames, and later gives them as often as they are wanted. */
+/*
+ * A link whose other end is a file: it records frames, and later gives them as often as they are wanted.
+ * Promise: the file has only encrypted records, and a damaged one ends the link before any of its bytes is given out.
+ * Each is compressed first, as the disk is shared with others.
+ */
+#include "disk_file.h"
 #include "inner.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/param.h>
+#include <zstd.h>
 
-int link_new_file(struct link **ret, int fd)
+static constexpr size_t RECORD_BYTES = 128 << 10; /* at most, before compression */
+static constexpr int LEVEL = -3; /* The process is stopped meanwhile, so speed counts for more than size. */
+
+struct record_head {
+	uint64_t bytes; /* that follow */
+	struct disk_seal seal;
+};
+
+struct recording {
+	struct disk_file *file;
+	ZSTD_CCtx *compressor; /* nullptr from link_replay() on */
+	ZSTD_DCtx *expander; /* nullptr until a record is read */
+	struct {
+		struct record_head head;
+		uint8_t body[ZSTD_COMPRESSBOUND(RECORD_BYTES)];
+	} record;
+};
+
+int link_new_file(struct link **ret, struct disk_file *file)
 {
-	struct link *l = calloc(1, sizeof(*l));
+	_cleanup_free_ struct recording *x = calloc(1, sizeof(*x));
+	_cleanup_free_ struct link *l = calloc(1, sizeof(*l));
 
-	if (!l)
+	if (!l || !x || !(x->compressor = ZSTD_createCCtx()))
 		return -ENOMEM;
-	l->socket.fd = fd;
+	x->file = file;
+	l->recording = take_ptr(x);
+	l->socket.fd = disk_file_fd(file);
 	l->file = LINK_RECORDS;
 	l->ready = true;
 	l->accept = ~0U;
 	buf_init(&l->in, 0);
 	buf_init(&l->out, LINK_OUT_MAX);
-	*ret = l;
+	*ret = take_ptr(l);
 	return 0;
+}
+
+void file_release(struct link *l)
+{
+	disk_file_free(l->recording->file);
+	(void)ZSTD_freeCCtx(l->recording->compressor);
+	(void)ZSTD_freeDCtx(l->recording->expander);
+	free(l->recording);
+}
+
+bool link_file_fits(const struct link *l)
+{
+	return disk_file_fits(l->recording->file);
 }
 
 void link_replay(struct link *l)
 {
+	(void)ZSTD_freeCCtx(take_ptr(l->recording->compressor));
 	l->file = LINK_REPLAYS;
 	l->received = l->given = 0;
 	l->head_known = false;
@@ -32,33 +73,70 @@ void link_replay(struct link *l)
 	buf_release(&l->out);
 }
 
+static int write_record(struct link *l, const uint8_t *p, size_t n)
+{
+	struct recording *x = l->recording;
+	size_t bytes = ZSTD_compressCCtx(x->compressor, x->record.body, sizeof(x->record.body), p, n, LEVEL);
+	int r = ZSTD_isError(bytes) ? -ENOMEM
+				    : disk_file_seal(x->file, l->sent, x->record.body, bytes, &x->record.head.seal);
+
+	x->record.head.bytes = bytes;
+	if (r == 0)
+		r = disk_file_write(x->file, l->sent, &x->record, sizeof(x->record.head) + bytes);
+	if (r == 0)
+		l->sent += sizeof(x->record.head) + bytes;
+	return r;
+}
+
 int file_flush(struct link *l, struct err *e)
 {
 	while (l->file == LINK_RECORDS && l->out.len) {
-		ssize_t n = pwrite(l->socket.fd, buf_head(&l->out), l->out.len, (off_t)l->sent);
+		size_t n = MIN(l->out.len, RECORD_BYTES);
+		int r = write_record(l, buf_head(&l->out), n);
 
-		if (n <= 0) {
-			int error = n < 0 ? errno : ENOSPC;
-
-			err_set(&l->error, -error, "its file cannot be written: %s", strerror(error));
+		if (r < 0) {
+			err_set(&l->error, r, "its file cannot be written: %s", strerror(-r));
 			return link_fail(l, e);
 		}
-		l->sent += (uint64_t)n;
-		buf_consume(&l->out, (size_t)n);
+		buf_consume(&l->out, n);
 	}
 	buf_clear(&l->out);
 	return 0;
 }
 
-int file_read(struct link *l, uint8_t *to, size_t most, struct err *e)
+static int read_record(struct link *l)
 {
-	ssize_t n = pread(l->socket.fd, to, most, (off_t)l->received);
+	struct recording *x = l->recording;
+	const struct record_head *head = &x->record.head;
+	uint8_t *to = buf_reserve(&l->in, RECORD_BYTES);
+	int r = disk_file_read(x->file, l->received, &x->record.head, sizeof(*head));
+	size_t n;
 
-	if (n <= 0) {
-		err_set(&l->error, -EIO, "its file cannot be read: %s", n < 0 ? strerror(errno) : "it ends too early");
-		return link_fail(l, e);
-	}
-	buf_commit(&l->in, (size_t)n);
-	l->received += (uint64_t)n;
-	return 1;
+	if (r == 0 && head->bytes > sizeof(x->record.body))
+		r = -EBADMSG;
+	if (r == 0)
+		r = disk_file_read(x->file, l->received + sizeof(*head), x->record.body, head->bytes);
+	if (r == 0)
+		r = disk_file_unseal(x->file, l->received, x->record.body, head->bytes, &head->seal);
+	if (r < 0)
+		return r;
+	x->expander = x->expander ?: ZSTD_createDCtx();
+	if (!to || !x->expander)
+		return -ENOMEM;
+	n = ZSTD_decompressDCtx(x->expander, to, RECORD_BYTES, x->record.body, head->bytes);
+	if (ZSTD_isError(n))
+		return -EBADMSG;
+	buf_commit(&l->in, n);
+	l->received += sizeof(*head) + head->bytes;
+	return 0;
+}
+
+int file_read(struct link *l, struct err *e)
+{
+	int r = read_record(l);
+
+	if (r == 0)
+		return 1;
+	err_set(&l->error, -EIO, "its file cannot be read: %s", r == -EBADMSG ? "it is damaged" : strerror(-r));
+	return link_fail(l, e);
 }

@@ -11,6 +11,7 @@
 #define LINK_IDENTITY_MAX 128
 
 struct again; /* again.c */
+struct recording; /* file.c */
 
 struct compression {
 	struct worth worth;
@@ -32,6 +33,7 @@ enum link_state { /* of the connection, where the link may outlive it */
 struct link {
 	SSL *ssl; /* NULL with a file */
 	enum { LINK_NO_FILE, LINK_RECORDS, LINK_REPLAYS } file;
+	struct recording *recording; /* of a file; it owns the descriptor */
 	struct socket_bio socket;
 	bool ready, failed;
 	enum link_state state;
@@ -71,7 +73,8 @@ void link_release(struct link *l); /* link_free() of one without `again`; withou
 /* ---- file.c ------------------------------------------------------------------------------------------------------ */
 
 int file_flush(struct link *l, struct err *e);
-int file_read(struct link *l, uint8_t *to, size_t most, struct err *e); /* into room of `in`. 1, or an error */
+int file_read(struct link *l, struct err *e); /* Adds a record to `in`. Returns 1, or an error. */
+void file_release(struct link *l);
 
 /* ---- compress.c; errors are in l->error -------------------------------------------------------------------------- */
 

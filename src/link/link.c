@@ -344,7 +344,10 @@ void link_release(struct link *l)
 		(void)SSL_shutdown(l->ssl);
 	ERR_clear_error();
 	SSL_free(l->ssl);
-	(void)close(l->socket.fd);
+	if (l->file)
+		file_release(l);
+	else
+		(void)close(l->socket.fd);
 	buf_release(&l->in);
 	buf_release(&l->out);
 	buf_release(&l->first);

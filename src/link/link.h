@@ -60,9 +60,11 @@ int link_new_psk(struct link **ret, int fd, bool server, const char *identity, c
 		 struct err *e) _must_check_;
 int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e) _must_check_;
 
-/* A link into a file, whose fd it takes on success. It records what is sent. From link_replay() on it drops that, and
+struct disk_file;
+/* A link into a file, which it takes over on success. It records what is sent. From link_replay() on it drops that, and
  * what it has recorded is received, from the beginning. It never waits, and nothing is ever pending. */
-int link_new_file(struct link **ret, int fd) _must_check_;
+int link_new_file(struct link **ret, struct disk_file *file) _must_check_;
+bool link_file_fits(const struct link *l); /* disk_file_fits() */
 void link_replay(struct link *l);
 
 /* Before the handshake of a client with a certificate: its greeting is to fill a whole packet. */

@@ -102,7 +102,7 @@ static int read_more(struct link *l, size_t missing, struct err *e)
 		return link_fail(l, e);
 	}
 	if (l->file)
-		return file_read(l, p, want, e);
+		return file_read(l, e);
 	n = l->again ? again_late(l, p, want) : 0;
 	if (n) {
 		buf_commit(&l->in, n);

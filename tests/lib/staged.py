@@ -122,6 +122,14 @@ class Staged(contextlib.ExitStack):
         assert got == want and want[0] == 0, f'{got[0]} {got[1][-600:]!r} instead of {want[0]} {want[1][-600:]!r}'
 
 
+def disk_files(shepherd: int) -> list[str]:
+    found = []
+    for fd in os.listdir(f'/proc/{shepherd}/fd'):
+        with contextlib.suppress(FileNotFoundError):
+            found += [f'/proc/{shepherd}/fd/{fd}'] * os.readlink(f'/proc/{shepherd}/fd/{fd}').startswith('/var/tmp/#')
+    return found
+
+
 def protect(y: Yard, percent: int = 0, options: int = 0, directory: str = '/var/tmp') -> None:
     y.send(f'checkpoints {percent} {options} {directory}')
 

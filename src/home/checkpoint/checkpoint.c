@@ -157,6 +157,11 @@ static void on_timer(void *arg)
 
 	c->timer = NULL;
 	undo_look(s);
+	if (undo_holds(s) && !link_file_fits(c->last.file)) {
+		(void)snprintf(c->failure, sizeof(c->failure), "%s is short of space", s->directory);
+		log_info("process %d gives up its checkpoint: %s", s->pid, c->failure);
+		checkpoint_drop(s);
+	}
 	next = next_ns(s);
 	c->due = next && next <= clock_mono_ns() && !undo_is_idle(s);
 }
@@ -206,6 +211,8 @@ static int take_image(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = image_file_receive(s, c->next, e);
+	/* After a file that did not fit, the process is not stopped again until there is much more space. */
+	c->expected_bytes = link_bytes_sent(c->next) * (r < 0 ? 2 : 1);
 	if (r == 0)
 		r = prepare_deputies(s, e);
 	if (r == 0) {
@@ -230,7 +237,7 @@ static int take_and_pay(struct shepherd *s, struct err *e)
 		return err_set(e, -EBUSY, "%s", reason_sentence(REASON_SPILLS));
 	if (freezer_holds(s->pid))
 		return err_set(e, -EBUSY, FREEZER_WORDS);
-	r = image_file_open(s->directory, s->rss, &c->next, e);
+	r = image_file_open(s->directory, DISK_TENTH, MIN(c->expected_bytes, s->rss), &c->next, e);
 	if (r < 0)
 		return r;
 	r = take_image(s, e);

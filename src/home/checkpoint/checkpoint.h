@@ -18,6 +18,7 @@ struct checkpoints {
 	struct schedule schedule;
 	struct checkpoint last; /* it holds as long as undo_holds() */
 	struct link *next; /* the file that is being written; NULL: none */
+	uint64_t expected_bytes; /* of the next file; 0: not known */
 	struct loop_watch *timer;
 	bool due; /* by the schedule */
 	bool ordered; /* by godwitd, which waits for the answer */

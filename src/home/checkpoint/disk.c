@@ -87,7 +87,7 @@ int disk_freeze(struct shepherd *s, struct err *e)
 	int r = s->host[0] ? 0 : shepherd_may_leave(s, false, e);
 
 	if (r == 0)
-		r = image_file_open(s->directory, s->host[0] ? s->rss : s->facts.dirty_bytes, &c->next, e);
+		r = image_file_open(s->directory, DISK_HALF, s->host[0] ? s->rss : s->facts.dirty_bytes, &c->next, e);
 	if (r == 0)
 		r = s->host[0] ? freeze_guest(s, e) : shepherd_leave_for_file(s, &c->next, e);
 	link_free(take_ptr(c->next));

@@ -5,50 +5,44 @@
  */
 #include "image_file.h"
 #include "home/core/deputy.h"
-#include "home/core/disk_file.h"
 #include "home/move/relay.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
-#include "base/file.h"
 #include "wire/reasons.h"
 
-#define LOOK_BYTES (8U << 20) /* between two looks at the room */
 #define LOOK_NS (100 * NSEC_PER_MSEC) /* between two looks for a signal */
 
-int image_file_open(const char *directory, uint64_t bytes, struct link **ret, struct err *e)
+int image_file_open(const char *directory, enum disk_share share, uint64_t bytes, struct link **ret, struct err *e)
 {
-	_cleanup_close_ int fd = disk_file_create(directory, bytes, e);
+	struct disk_file *file;
+	int r = disk_file_create(&file, directory, share, bytes, e);
 
-	if (fd < 0)
-		return fd;
-	if (link_new_file(ret, fd) < 0)
-		return err_set(e, -ENOMEM, "out of memory");
-	(void)take_fd(&fd);
-	return 0;
+	if (r < 0 || link_new_file(ret, file) == 0)
+		return r;
+	disk_file_free(file);
+	return err_set(e, -ENOMEM, "out of memory");
 }
 
-/* Dirty pages cannot be reclaimed, and home may be short of memory. So the disk begins at once. */
 static int write_part(struct link *file, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
-	uint64_t before = link_bytes_sent(file) / LOOK_BYTES;
 	int r = wire_pass_on(h, body, link_out(file));
 
 	if (r < 0)
 		return err_set(e, r, "out of memory");
 	r = link_flush(file, e);
-	if (r == 0 && link_bytes_sent(file) / LOOK_BYTES > before) {
-		(void)sync_file_range(link_fd(file), (off_t)(before * LOOK_BYTES), LOOK_BYTES, SYNC_FILE_RANGE_WRITE);
-		r = disk_file_has_room(link_fd(file), LOOK_BYTES) ? 0 : -ENOSPC;
-	}
 	if (r == 0 && fault_point(FAULT_SHEP_CHECKPOINT) < 0)
 		r = -ENOSPC;
-	return r < 0 ? err_reason(e, REASON_NO_DISK, r, "its image cannot be written: %s", strerror(-r)) : 0;
+	return r < 0
+		   ? err_reason(
+			 e, REASON_NO_DISK, r, "its image cannot be written: %s%s", strerror(-r),
+			 r == -ENOSPC
+			     ? " within Godwit's share of the disk; free some, or change `[node] checkpoint-directory`"
+			     : "")
+		   : 0;
 }
 
 int image_file_receive(struct shepherd *s, struct link *file, struct err *e)

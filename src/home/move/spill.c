@@ -6,7 +6,6 @@
  */
 #include "spill.h"
 #include "home/core/deputy.h"
-#include "home/core/disk_file.h"
 #include "home/core/link.h"
 #include "home/core/undo.h"
 #include "home/messages.h"
@@ -113,11 +112,12 @@ bool spill_is_due(const struct shepherd *s)
 
 static int open_store(struct shepherd *s, struct err *e)
 {
-	int fd = disk_file_create(s->directory, 0, e);
+	struct disk_file *file;
+	int r = disk_file_create(&file, s->directory, DISK_HALF, 0, e);
 
-	if (fd < 0)
-		return fd;
-	s->spill->store = store_new(fd);
+	if (r < 0)
+		return r;
+	s->spill->store = store_new(file);
 	if (!s->spill->store)
 		return err_set(e, -ENOMEM, "out of memory");
 	s->wish->room.none = s->wish->room.judged; /* until godwitd knows its whole size */

@@ -1,34 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The file has every page: in home's page cache while there is room, and else on its disk. A keeper has copies, so that
- * the disk need not be read.
+ * the disk need not be read. Each page of the file is encrypted by itself, and its seal stays in our memory.
  * Promise: a keeper may end or fall silent at any time, and that costs only speed.
  */
 #include "store.h"
-#include "home/core/disk_file.h"
 #include "keeper.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
 #define SEGMENTS (SPILL_STORE_MAX / KEEPER_SEGMENT)
-#define WRITE_BYTES \
-	(8U << 20) /* then the disk begins: dirty pages cannot be reclaimed, and home may be short of memory */
 
-struct store *store_new(int fd)
+static constexpr size_t PAGE_BYTES = 4096;
+static constexpr size_t WRITE_PAGES = 16; /* are encrypted for one write */
+
+struct store *store_new(struct disk_file *file)
 {
-	struct store *s = calloc(1, sizeof(*s));
+	_cleanup_free_ struct store *s = calloc(1, sizeof(*s));
+	_cleanup_free_ uint8_t *kept_by = calloc(SEGMENTS, sizeof(*kept_by));
 
-	if (s && (s->kept_by = calloc(SEGMENTS, sizeof(*s->kept_by)))) {
-		s->fd = fd;
-		return s;
+	if (!s || !kept_by || !(s->seals = calloc(SEGMENTS, sizeof(*s->seals)))) {
+		disk_file_free(file);
+		return NULL;
 	}
-	free(s);
-	(void)close(fd);
-	return NULL;
+	s->file = file;
+	s->kept_by = take_ptr(kept_by);
+	return take_ptr(s);
 }
 
 static struct store_keeper *keeper_of(struct store *s, uint64_t at)
@@ -48,6 +50,14 @@ static void end_keeper(struct store *s, struct store_keeper *k)
 	*k = (struct store_keeper){0};
 }
 
+static void drop_seals(struct store *s, uint64_t from, uint64_t to)
+{
+	for (uint64_t i = howmany(from, KEEPER_SEGMENT); i < howmany(to, KEEPER_SEGMENT); i++) {
+		if (s->seals[i])
+			free(take_ptr(s->seals[i]));
+	}
+}
+
 void store_free(struct store *s)
 {
 	if (!s)
@@ -56,7 +66,9 @@ void store_free(struct store *s)
 		if (k->pid)
 			(void)close(k->sock);
 	}
-	(void)close(s->fd);
+	drop_seals(s, 0, SPILL_STORE_MAX);
+	disk_file_free(s->file);
+	free(s->seals);
 	free(s->kept_by);
 	free(s);
 }
@@ -66,23 +78,41 @@ static size_t in_segment(uint64_t at, size_t n)
 	return MIN(n, KEEPER_SEGMENT - at % KEEPER_SEGMENT);
 }
 
+static bool is_whole_pages(uint64_t at, size_t n)
+{
+	return at % PAGE_BYTES == 0 && n % PAGE_BYTES == 0;
+}
+
+/* Writes at most WRITE_PAGES within one segment. */
+static int write_pages(struct store *s, uint64_t at, const uint8_t *p, size_t n)
+{
+	struct disk_seal **segment = &s->seals[at / KEEPER_SEGMENT], seals[WRITE_PAGES];
+	uint8_t pages[WRITE_PAGES * PAGE_BYTES];
+	int r = 0;
+
+	if (!*segment && !(*segment = calloc(KEEPER_SEGMENT / PAGE_BYTES, sizeof(**segment))))
+		return -ENOMEM;
+	memcpy(pages, p, n);
+	for (size_t i = 0; r == 0 && i < n / PAGE_BYTES; i++)
+		r = disk_file_seal(s->file, at + i * PAGE_BYTES, pages + i * PAGE_BYTES, PAGE_BYTES, &seals[i]);
+	if (r == 0)
+		r = disk_file_write(s->file, at, pages, n);
+	if (r == 0)
+		memcpy(*segment + at % KEEPER_SEGMENT / PAGE_BYTES, seals, n / PAGE_BYTES * sizeof(*seals));
+	return r;
+}
+
 int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n)
 {
-	ssize_t written;
+	int r = at > SPILL_STORE_MAX - n ? -EFBIG : is_whole_pages(at, n) ? 0 : -EPROTO;
 
-	if (at > SPILL_STORE_MAX - n)
-		return -EFBIG;
-	if (!s->unwritten && !disk_file_has_room(s->fd, WRITE_BYTES))
-		return -ENOSPC;
-	written = pwrite(s->fd, p, n, (off_t)at);
-	if (written != (ssize_t)n)
-		return written < 0 ? -errno : -ENOSPC;
-	s->size = MAX(s->size, at + n);
-	s->unwritten += n;
-	if (s->unwritten >= WRITE_BYTES) {
-		(void)sync_file_range(s->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-		s->unwritten = 0;
+	for (size_t done = 0, part; r == 0 && done < n; done += part) {
+		part = in_segment(at + done, MIN(n - done, WRITE_PAGES * PAGE_BYTES));
+		r = write_pages(s, at + done, p + done, part);
 	}
+	if (r < 0)
+		return r;
+	s->size = MAX(s->size, at + n);
 	for (size_t done = 0, part; done < n; done += part) {
 		struct store_keeper *k = keeper_of(s, at + done);
 
@@ -93,16 +123,26 @@ int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n)
 	return 0;
 }
 
+/* Reads whole pages within one segment. */
 static int read_file(const struct store *s, uint64_t at, uint8_t *p, size_t n)
 {
-	ssize_t got = pread(s->fd, p, n, (off_t)at);
+	const struct disk_seal *segment = s->seals[at / KEEPER_SEGMENT];
+	int r = disk_file_read(s->file, at, p, n);
 
-	return got < 0 ? -errno : (size_t)got == n ? 0 : -EIO;
+	for (size_t done = 0; r == 0 && done < n; done += PAGE_BYTES) {
+		const struct disk_seal *seal = segment ? &segment[(at + done) % KEEPER_SEGMENT / PAGE_BYTES] : nullptr;
+
+		if (seal && seal->nonce)
+			r = disk_file_unseal(s->file, at + done, p + done, PAGE_BYTES, seal);
+		else
+			memset(p + done, 0, PAGE_BYTES);
+	}
+	return r;
 }
 
 int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n)
 {
-	int r = at <= s->size && n <= s->size - at ? 0 : -EPROTO;
+	int r = at <= s->size && n <= s->size - at && is_whole_pages(at, n) ? 0 : -EPROTO;
 
 	for (size_t done = 0, part; r == 0 && done < n; done += part) {
 		struct store_keeper *k = keeper_of(s, at + done);
@@ -119,8 +159,9 @@ int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n)
 
 void store_trim(struct store *s, uint64_t size)
 {
-	if (size >= s->size || s->size - size < KEEPER_SEGMENT || ftruncate(s->fd, (off_t)size) < 0)
+	if (size >= s->size || s->size - size < KEEPER_SEGMENT || disk_file_truncate(s->file, size) < 0)
 		return;
+	drop_seals(s, size, s->size);
 	for (uint64_t at = roundup(size, KEEPER_SEGMENT); at < s->size; at += KEEPER_SEGMENT) {
 		struct store_keeper *k = keeper_of(s, at);
 
@@ -162,7 +203,7 @@ static int copy_segment(const struct store *s, const struct store_keeper *k, uin
 		if (r == 0)
 			r = keeper_put(k->sock, at, buffer, part);
 	}
-	(void)posix_fadvise(s->fd, (off_t)start, KEEPER_SEGMENT, POSIX_FADV_DONTNEED);
+	(void)posix_fadvise(disk_file_fd(s->file), (off_t)start, KEEPER_SEGMENT, POSIX_FADV_DONTNEED);
 	return r;
 }
 

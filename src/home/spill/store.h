@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include "base/cleanup.h"
+#include "link/disk_file.h"
 #include "wire/wire.h"
 
 struct store_keeper {
@@ -16,14 +17,17 @@ struct store_keeper {
 
 /* Only store.c writes it. */
 struct store {
-	int fd;
-	uint64_t size, unwritten; /* bytes; of those, how many the disk has not been asked to write */
+	struct disk_file *file;
+	uint64_t size; /* bytes */
+	struct disk_seal *
+	    *seals; /* for each segment, those of its pages; NULL, or a nonce of 0: it was never written */
 	struct store_keeper keepers[SPILL_KEEPERS_MAX];
 	uint8_t *kept_by; /* for each segment: 1 + the place of its keeper, or 0 */
 };
 
-struct store *store_new(int fd); /* takes over the file. NULL: out of memory */
+struct store *store_new(struct disk_file *file); /* takes over the file. NULL: out of memory */
 void store_free(struct store *s); /* its keepers end */
+/* These transfer whole pages. */
 int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n) _must_check_;
 int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n) _must_check_;
 void store_trim(struct store *s, uint64_t size);

@@ -274,7 +274,7 @@ def interrupt(y: Yard) -> None:
         g.checkpoint()
         shepherd, agent = y.helpers(g.pid)
         y.send(f'checkpoint {g.pid}')
-        g.until('the next one begins', lambda: len(image_files(shepherd)) == 2)
+        g.until('the next one begins', lambda: len(staged.disk_files(shepherd)) == 2)
         os.kill(agent, signal.SIGSTOP)
         os.kill(g.pid, signal.SIGINT)
         g.until('it ends', g.p.ended)
@@ -282,28 +282,58 @@ def interrupt(y: Yard) -> None:
         assert g.p.code == -signal.SIGINT
 
 
-def image_files(shepherd: int) -> list[str]:
-    found = []
-    for fd in os.listdir(f'/proc/{shepherd}/fd'):
-        with contextlib.suppress(FileNotFoundError):
-            found += [f'/proc/{shepherd}/fd/{fd}'] * os.readlink(f'/proc/{shepherd}/fd/{fd}').startswith('/var/tmp/#')
-    return found
-
-
 def private(y: Yard) -> None:
     '''The file is the user's, and has no name that could outlast the process.'''
     with Staged(y, HARMLESS['computes'], user=65534) as g:
         g.checkpoint()
         g.checkpoint()
-        st, = map(os.stat, image_files(y.helpers(g.pid)[0]))
+        st, = map(os.stat, staged.disk_files(y.helpers(g.pid)[0]))
         assert (st.st_uid, st.st_mode & 0o777, st.st_nlink) == (65534, 0o600, 0), st
+
+
+def encrypted(y: Yard) -> None:
+    '''The file shows nothing of the memory, and one that is damaged is not used.'''
+    secret = random.Random(1).randbytes(1 << 16)
+    with Staged(y, 'import random; x = random.Random(1).randbytes(1 << 20); stage()') as g:
+        g.checkpoint()
+        path, = staged.disk_files(y.helpers(g.pid)[0])
+        with open(path, 'r+b', 0) as f:
+            content = f.read()
+            assert len(content) > 1 << 20 and not any(secret[at:at + 16] in content for at in range(0, len(secret), 4096))
+            os.pwrite(f.fileno(), bytes([content[len(content) // 2] ^ 1]), len(content) // 2)
+        g.kill_host()
+        assert g.p.finish(y.pump)[0] == -signal.SIGKILL
+
+
+def share_of_disk(y: Yard) -> None:
+    '''The checkpoints of all users take a tenth of the free space together, and give it up when others need it.'''
+    with contextlib.ExitStack() as stack:
+        place = stack.enter_context(tempfile.TemporaryDirectory())
+        with tempfile.NamedTemporaryFile() as image:
+            image.truncate(700 << 20)
+            subprocess.run(['mkfs.ext4', '-q', '-m0', image.name], check=True)
+            subprocess.run(['mount', '-o', 'loop', image.name, place], check=True)
+        stack.callback(subprocess.run, ['umount', '-l', place])
+        os.chmod(place, 0o1777)
+        staged.protect(y, directory=place)
+        guests = [stack.enter_context(Staged(y, 'x = os.urandom(24 << 20); stage()', user=user)) for user in (None, 65534, None)]
+        guests[0].checkpoint()
+        guests[1].checkpoint()
+        assert 'share' in y.checkpoint(guests[2].pid) and not guests[2].is_safe()
+        with open(f'{place}/other', 'wb') as f:
+            os.posix_fallocate(f.fileno(), 0, 400 << 20)
+        guests[0].is_not_safe('short of space')
+        guests[1].is_not_safe('short of space')
+        os.remove(f'{place}/other')
+        guests[2].checkpoint()
+        guests[2].survives()
 
 
 def full_disk(y: Yard) -> None:
     y.send('fault shepherd shep-checkpoint:3')
     with Staged(y, HARMLESS['prints']) as g:
         assert 'No space left' in y.checkpoint(g.pid) and not g.is_safe()
-        assert not image_files(y.helpers(g.pid)[0])
+        assert not staged.disk_files(y.helpers(g.pid)[0])
         g.checkpoint()
         for place, why in ('/dev/shm', 'is in memory'), ('/nowhere', 'no file can be made'):
             staged.protect(y, directory=place)
@@ -324,4 +354,4 @@ def cannot_go_back(y: Yard) -> None:
 staged.main({**{f'harmless {name}': functools.partial(harmless, text=text) for name, text in HARMLESS.items()},
              **{f'on-the-way {to}': functools.partial(on_the_way, to=to) for to in ('home', 'h2')},
              **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, signalled,
-                            signalled_in_silence, lock, unmount, interrupt, private, full_disk, cannot_go_back)})
+                            signalled_in_silence, lock, unmount, interrupt, private, encrypted, share_of_disk, full_disk, cannot_go_back)})

@@ -114,6 +114,17 @@ def equal(y: Yard, text: str) -> None:
         g.ends_as_unmoved()
 
 
+def encrypted(y: Yard) -> None:
+    """The store shows nothing of the pages, and the process never gets one that is damaged."""
+    with spilled(y, "m = bytearray(b'a secret') * (12 << 20); stage(); show(m)") as g:
+        path, = staged.disk_files(y.helpers(g.pid)[0])
+        with open(path, 'r+b', 0) as f:
+            content = f.read()
+            assert len(content) > BUDGET // 2 and b'a secret' not in content
+            os.pwrite(f.fileno(), bytes(len(content)), 0)
+        assert g.finish() == (-signal.SIGKILL, b'')
+
+
 def sort(y: Yard) -> None:
     staged.protect(y, options=staged.SPILL)
     lines = 'seq 1000000 | rev; : >fed; until [ -e go1 ]; do sleep 0.1; done'
@@ -201,4 +212,4 @@ def full_store(y: Yard) -> None:
 staged.main({**{f'equal {name}': functools.partial(equal, text=text) for name, text in PROGRAMS.items()},
              **{f'way {" ".join(p)}': functools.partial(way, places=p) for p in (('home',), ('h2', 'h3'), (DISK, 'h2'), ('h2', DISK, 'home'))},
              **{f'keeper {death.name}': functools.partial(keeper, death=death) for death in (signal.SIGKILL, signal.SIGSTOP)},
-             **staged.named(sort, grower, fork, full_store)})
+             **staged.named(encrypted, sort, grower, fork, full_store)})
