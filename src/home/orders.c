@@ -13,6 +13,7 @@
 #include "home/loan/loans.h"
 #include "home/move/leave.h"
 #include "home/core/link.h"
+#include "home/core/undo.h"
 #include "home/move/next_host.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
@@ -514,7 +515,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	struct shepherd *s = arg;
 	struct wire_header h;
 	uint8_t msg[4096];
-	ssize_t n = sock_recv_fd(fd, msg, sizeof(msg), NULL);
+	_cleanup_close_ int passed = -1;
+	ssize_t n = sock_recv_fd(fd, msg, sizeof(msg), &passed);
 	int r;
 
 	if (n == -EAGAIN || n == -EINTR)
@@ -533,6 +535,8 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	r = wire_header_decode(msg, &h);
 	if (r == 0 && h.length != (size_t)n - WIRE_HEADER_SIZE)
 		r = -EPROTO;
+	if (r == 0 && h.type == WIRE_HELPER_CHECKPOINTS && passed >= 0)
+		undo_set_notifier(s, take_fd(&passed));
 	for (size_t i = 0; r == 0 && i < ARRAY_SIZE(orders); i++) {
 		if (orders[i].type == h.type)
 			r = orders[i].handler(s, msg + WIRE_HEADER_SIZE, h.length);

@@ -78,6 +78,8 @@ enum sysc_meaning {
 enum sysc_undo {
 	SYSC_UNDO_NEVER, /* it cannot: the call is an effect */
 	SYSC_UNDO_NOTHING, /* it only asks or sleeps */
+	SYSC_UNDO_SAMPLE, /* nothing; but its answer cannot be had again, so output that follows is an effect */
+	SYSC_UNDO_FLUSH, /* nothing, unless it fails: the kernel reports an error of write-back only once */
 	SYSC_UNDO_WAIT, /* nothing, as long as it fails without having taken anything */
 	SYSC_UNDO_POLL, /* the same; also its result 0 means that */
 	SYSC_UNDO_MASK, /* the thread's signal mask */

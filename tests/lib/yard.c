@@ -39,6 +39,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/inotify.h>
 #include <netinet/in.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -342,14 +343,24 @@ static void tell_settings(int fd, bool lend)
 		send_to(fd, &b, -1);
 }
 
-static void tell_checkpoints(int fd)
+/* Each process counts as the root of its family, with the standard output that it has now. */
+static void tell_checkpoints(int fd, pid_t pid)
 {
+	static int notifier = -1;
+	struct stat out = {0};
+	char path[40];
 	struct wire_helper_checkpoints m = {(uint8_t)y.checkpoints.percent, (uint8_t)y.checkpoints.options, 0,
 					    wire_str(y.checkpoints.directory)};
 	struct buf b = {0};
 
+	if (notifier < 0)
+		notifier = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/1", pid);
+	(void)stat(path, &out);
+	m.out_device = out.st_dev;
+	m.out_inode = out.st_ino;
 	if (m.directory.len && wire_helper_checkpoints_encode(&m, &b) == 0)
-		send_to(fd, &b, -1);
+		send_to(fd, &b, notifier);
 }
 
 static void say_safety(int fd, unsigned type, const uint8_t *body, size_t n)
@@ -429,7 +440,7 @@ static void hello(int fd, const uint8_t *body, size_t n)
 	}
 	if (y.direct[0])
 		tell_settings(fd, true);
-	tell_checkpoints(fd);
+	tell_checkpoints(fd, (pid_t)h.pid);
 	for (size_t i = 0; i < SLOTS; i++) {
 		if (y.forked[i].fd && y.forked[i].guest == h.pid) {
 			shepherd_of((pid_t)h.pid)->agent_pid = y.forked[i].helper;
@@ -771,7 +782,7 @@ static bool command_rescue(const char *line)
 		   y.checkpoints.directory) == 3) {
 		for (size_t i = 0; i < SLOTS; i++) {
 			if (y.shepherds[i].used && y.shepherds[i].hello)
-				tell_checkpoints(y.shepherds[i].fd);
+				tell_checkpoints(y.shepherds[i].fd, y.shepherds[i].pid);
 		}
 	} else if (sscanf(line, "checkpoint %d", &pid) == 1 && (s = shepherd_of(pid))) {
 		if (wire_helper_checkpoint_encode(&(struct wire_helper_checkpoint){0}, &out) == 0)

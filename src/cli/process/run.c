@@ -6,6 +6,8 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include "base/family_mark.h"
 #include "base/text.h"
 #include "cli/core/cli.h"
@@ -64,8 +66,16 @@ static int protection_params(struct cli *cx, json_t *params, struct err *e)
 			       CHECKPOINT_PERCENT_MAX);
 	if (cli_given(cx, "checkpoints"))
 		(void)json_object_set_new(params, "checkpoints", json_integer(percent));
-	if (cli_given(cx, "repeat-output"))
+	if (cli_given(cx, "repeat-output")) {
+		struct stat out = {0}, err = {0};
+
+		(void)fstat(STDOUT_FILENO, &out);
+		(void)fstat(STDERR_FILENO, &err);
 		(void)json_object_set_new(params, "repeat_output", json_true());
+		(void)json_object_set_new(params, "outputs",
+					  json_pack("[I, I, I, I]", (json_int_t)out.st_dev, (json_int_t)out.st_ino,
+						    (json_int_t)err.st_dev, (json_int_t)err.st_ino));
+	}
 	if (cli_given(cx, "spill"))
 		(void)json_object_set_new(params, "spill", json_true());
 	return 0;

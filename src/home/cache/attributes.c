@@ -9,6 +9,7 @@
  */
 #include "attributes.h"
 #include "home/core/deputy.h"
+#include "home/core/inputs.h"
 #include "home/core/link.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
@@ -219,6 +220,18 @@ static void take_sight(struct sight *v)
 		v->m.facts.count = 0;
 }
 
+static void note_inputs(struct shepherd *s, const struct sight *v)
+{
+	for (uint64_t left = v->m.listed; left; left &= left - 1) {
+		struct statx directory;
+		int fd = dentries_descriptor(v->eyes->paths, (unsigned)__builtin_ctzll(left), &directory);
+
+		inputs_note_entry(s, fd, "", &directory);
+	}
+	for (uint32_t i = 0; i < v->m.facts.count; i++)
+		inputs_note_entry(s, v->seen[i].fd, v->seen[i].name, &v->seen[i].x);
+}
+
 static void map_owners(const struct shepherd *s, struct sight *v)
 {
 	for (uint32_t i = 0; i < v->m.facts.count; i++) {
@@ -251,11 +264,12 @@ const struct wire_names *attributes_look(struct names *n, struct deputy *d)
 	    v.want.seq != d->call.m.seq)
 		return NULL;
 	buf_clear(&n->want); /* its bytes stay */
-	if (!may_look(n, s))
+	if (!inputs_allow_listings(s) || !may_look(n, s))
 		return NULL;
 	v.eyes = n->eyes;
 	v.m = (struct wire_names){.seq = v.want.seq, .facts.items = v.facts};
 	take_sight(&v);
+	note_inputs(s, &v);
 	map_owners(s, &v);
 	return &v.m;
 }

@@ -38,12 +38,13 @@ static void drop_files(struct checkpoints *c)
 	link_free(take_ptr(c->next));
 }
 
-static void on_effect(struct shepherd *s)
+static void on_end(struct shepherd *s, bool by_effect)
 {
 	struct checkpoints *c = s->checkpoints;
 	uint64_t now = clock_mono_ns();
 
-	schedule_note_ended(&c->schedule, now, now - s->undo->taken_ns);
+	if (by_effect)
+		schedule_note_ended(&c->schedule, now, now - s->undo->taken_ns);
 	loop_remove(take_ptr(c->timer));
 	c->due = false;
 	safety_tell(s);
@@ -56,7 +57,7 @@ struct checkpoints *checkpoints_new(struct undo *undo, int (*say)(struct shepher
 
 	if (c)
 		c->say = say;
-	undo->ended = on_effect;
+	undo->ended = on_end;
 	return c;
 }
 
@@ -100,6 +101,10 @@ int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n)
 	c->schedule.not_before_ns = 0;
 	(void)!wire_str_copy(s->directory, sizeof(s->directory), m.directory);
 	s->options = m.options;
+	s->undo->outputs[0].device = m.out_device;
+	s->undo->outputs[0].inode = m.out_inode;
+	s->undo->outputs[1].device = m.err_device;
+	s->undo->outputs[1].inode = m.err_inode;
 	c->heard = c->untold = true;
 	loop_remove(take_ptr(c->timer));
 	return 0;
@@ -182,8 +187,7 @@ void checkpoints_before_sleep(struct shepherd *s)
 					  on_timer, s);
 		safety_note_plan(s, next);
 	}
-	if (c->untold)
-		safety_tell(s);
+	safety_tell_changes(s);
 }
 
 /* ---- taking one -------------------------------------------------------------------------------------------------- */

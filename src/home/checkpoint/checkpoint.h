@@ -26,7 +26,8 @@ struct checkpoints {
 	bool untold; /* it has yet to get the last one */
 	bool answers; /* that is the answer to its order */
 	uint64_t next_ns; /* as it was told, */
-	enum effect effect; /* and this */
+	enum effect effect; /* and these */
+	bool on_disk;
 	char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
 };
 

@@ -8,6 +8,7 @@
 #include "checkpoint.h"
 #include "disk.h"
 #include "home/core/effects.h"
+#include "home/core/inputs.h"
 #include "home/core/mailbox.h"
 #include "home/core/tty_notice.h"
 #include "home/loan/loans.h"
@@ -57,8 +58,9 @@ static int stop_all(struct shepherd *s, struct err *e)
 		r = stop_deputy(s->threads[i], e);
 	undo_look(s);
 	undo_look_at_mappings(s);
+	inputs_check(s, INPUTS_ALL);
 	if (r == 0 && !undo_holds(s))
-		r = err_set(e, -ESTALE, "it has had an effect at the last moment");
+		r = err_set(e, -ESTALE, "%s", safety_effect_words(s->undo->effect));
 	return r;
 }
 

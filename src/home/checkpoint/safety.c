@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 
-#define REPEAT "; if that is its standard output, and may repeat, use `godwit run --repeat-output`"
+#define REPEAT "; if that is the job's own standard output, and may repeat, use `godwit run --repeat-output`"
 
 /* A call or a message has its name behind. */
 static const char *const words[EFFECT__MAX] = {
@@ -20,7 +20,7 @@ static const char *const words[EFFECT__MAX] = {
     [EFFECT_OVERWRITE] = "it has overwritten a file, and only appending can be taken back",
     [EFFECT_READER] = "a file that it writes has been opened or read" REPEAT,
     [EFFECT_WRITER] = "another process writes to the same file" REPEAT,
-    [EFFECT_UNWATCHED] = "it writes to a file that is not local, or for which no inotify instance is left" REPEAT,
+    [EFFECT_UNWATCHED] = "it writes to a file that is not local, or that cannot be watched" REPEAT,
     [EFFECT_WRITE_FAILED] = "one of its writes has failed",
     [EFFECT_POSITION] = "it uses an open file that another process has, too; give it one of its own",
     [EFFECT_DIRECT] = "its host writes one of its files directly; `[files] direct = no` prevents that",
@@ -28,7 +28,15 @@ static const char *const words[EFFECT__MAX] = {
     [EFFECT_UNMAP] = "it has unmapped a file",
     [EFFECT_OBJECT] = "it has used a semaphore or other shared memory",
     [EFFECT_SPILL] = "a part of its memory lies on other nodes",
+    [EFFECT_CHANGED] = "a file or directory that it has read or asked about has changed or gone",
+    [EFFECT_SAMPLE] = "it has written output after sampling the machine's state, which cannot be had again",
+    [EFFECT_UNTRACKED] = "it has used more files than home can check for changes",
 };
+
+const char *safety_effect_words(enum effect effect)
+{
+	return words[effect] ?: "it has no checkpoint";
+}
 
 static void say_why(const struct shepherd *s, char *text, size_t cap)
 {
@@ -50,7 +58,7 @@ static void say_why(const struct shepherd *s, char *text, size_t cap)
 void safety_tell(struct shepherd *s)
 {
 	struct checkpoints *c = s->checkpoints;
-	struct wire_helper_safety m = {.safe = undo_holds(s) || shepherd_on_disk(s),
+	struct wire_helper_safety m = {.safe = undo_holds(s),
 				       .answers = c->answers,
 				       .taken_ns = s->undo->taken_ns,
 				       .bytes = c->last.file ? link_bytes_sent(c->last.file) : 0,
@@ -59,12 +67,21 @@ void safety_tell(struct shepherd *s)
 	_cleanup_(buf_release) struct buf b = {0};
 	char text[ERR_TEXT_MAX] = "";
 
-	if (!m.safe || c->failure[0])
+	if (!shepherd_on_disk(s) && (!m.safe || c->failure[0]))
 		say_why(s, text, sizeof(text));
 	m.sentence = wire_str(text);
 	c->effect = s->undo->effect;
+	c->on_disk = shepherd_on_disk(s);
 	c->untold = c->heard && (wire_helper_safety_encode(&m, &b) < 0 || s->checkpoints->say(s, &b) < 0);
 	c->answers &= c->untold;
+}
+
+void safety_tell_changes(struct shepherd *s)
+{
+	const struct checkpoints *c = s->checkpoints;
+
+	if (c->untold || c->on_disk != shepherd_on_disk(s) || c->effect != s->undo->effect)
+		safety_tell(s);
 }
 
 void safety_note_plan(struct shepherd *s, uint64_t next_ns)
@@ -74,7 +91,7 @@ void safety_note_plan(struct shepherd *s, uint64_t next_ns)
 
 	if (moved)
 		c->next_ns = next_ns;
-	c->untold |= moved || c->effect != s->undo->effect;
+	c->untold |= moved;
 }
 
 void safety_tell_went_back(struct shepherd *s, uint64_t repeated_ns, const char *why)

@@ -1,14 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Bytes that the process appends to a file can be cut off again, as long as no other process has opened, read or
- * extended the file since the first of them. inotify(7) tells of that.
- * Promise: a file is only cut while it has the size that our writes gave it. Must not: leave the user short of inotify
- * instances, of which there are 128 by default.
+ * extended the file since the first of them. inotify(7) tells of openers and readers, and the size of other writers.
+ * Promise: a file is only cut while it has the size that our writes gave it. Must not: create an inotify instance, of
+ * which a user has 128 by default.
+ *
+ * All shepherds of a user share one instance, which godwitd has made. So none of them can rely on reading its own
+ * events. Each watch has IN_ONESHOT instead, and a file is untouched for as long as its watch exists. An event only
+ * wakes the shepherds.
  *
  * A process that has mapped the file earlier is not noticed as a reader.
  */
 #include "appends.h"
 #include "deputy.h"
+#include "inputs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,13 +21,14 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/inotify.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <unistd.h>
 
 #include "base/fault.h"
 #include "base/file.h"
 
-#define INSTANCES_LEFT 32 /* for the user's own programs */
+static constexpr int EVENT_BYTES_KEPT = 4096; /* An empty queue would wake nobody, and a full one takes no event. */
 
 struct appended {
 	uint64_t device, inode;
@@ -34,19 +40,30 @@ struct appended {
 };
 
 struct appends {
-	int notify; /* kept once it is had, as closing one takes milliseconds; -1: none */
+	int notify; /* -1: none */
+	int next_notify; /* from a new godwitd; it takes over when no file is watched. -1: none */
 	struct loop_watch *watch;
 	struct appended *v;
 	size_t n;
 };
 
-static struct appended *find_file(const struct appends *all, const struct undo_descriptor *x)
+static struct appended *find_inode(const struct appends *all, uint64_t device, uint64_t inode)
 {
 	for (size_t i = 0; all && i < all->n; i++) {
-		if (all->v[i].device == x->device && all->v[i].inode == x->inode)
+		if (all->v[i].device == device && all->v[i].inode == inode)
 			return &all->v[i];
 	}
 	return NULL;
+}
+
+static struct appended *find_file(const struct appends *all, const struct undo_descriptor *x)
+{
+	return find_inode(all, x->device, x->inode);
+}
+
+bool appends_has(const struct shepherd *s, uint64_t device, uint64_t inode)
+{
+	return find_inode(s->undo->appends, device, inode);
 }
 
 /* False: that was an effect, and f is gone. */
@@ -76,65 +93,76 @@ static bool check_size(struct shepherd *s, struct appended *f)
 	return give_up(s, f, EFFECT_WRITER);
 }
 
-static bool look_for_readers(struct shepherd *s)
+/* Returns the file's watch, which is a new one if the last has fired; -1 if it can have none. */
+static int watch_file(const struct appends *all, int own)
 {
-	struct appends *all = s->undo->appends;
-	struct inotify_event events[64]; /* those of a file have no name */
-	ssize_t n;
+	char path[40];
 
-	while (all->notify >= 0 && (n = read(all->notify, events, sizeof(events))) > 0) {
-		for (const struct inotify_event *e = events; e < events + (size_t)n / sizeof(*e); e++) {
-			for (struct appended *f = all->v; f < all->v + all->n; f++) {
-				bool seen = e->mask & IN_Q_OVERFLOW ||
-					    (e->wd == f->watch && e->mask & (IN_ACCESS | IN_OPEN));
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", own);
+	return inotify_add_watch(all->notify, path, IN_ACCESS | IN_OPEN | IN_ONESHOT | IN_MASK_ADD);
+}
 
-				if (seen && !give_up(s, f, EFFECT_READER))
-					return false;
-			}
-		}
-	}
-	return true;
+static bool check_readers(struct shepherd *s, struct appended *f)
+{
+	int before = f->watch;
+
+	if (f->stays)
+		return true;
+	f->watch = watch_file(s->undo->appends, f->own);
+	return f->watch == before || give_up(s, f, EFFECT_READER);
 }
 
 void appends_look(struct shepherd *s)
 {
 	struct appends *all = s->undo->appends;
 
-	if (!all || !look_for_readers(s))
-		return;
-	for (size_t i = 0; i < all->n && check_size(s, &all->v[i]); i++)
+	for (size_t i = 0; all && i < all->n && check_readers(s, &all->v[i]) && check_size(s, &all->v[i]); i++)
 		;
 }
 
 static void on_event(void *arg, int fd, uint32_t events)
 {
+	struct inotify_event old[16]; /* Those of a file have no name. */
+	int bytes;
+
+	while (ioctl(fd, FIONREAD, &bytes) == 0 && bytes > EVENT_BYTES_KEPT && read(fd, old, sizeof(old)) > 0)
+		;
 	appends_look(arg);
 }
 
-static int open_instance(void)
+/* Returns nullptr if memory is short. */
+static struct appends *table_of(struct shepherd *s)
 {
-	int fds[INSTANCES_LEFT + 1], n = 0;
-	bool enough;
+	struct undo *u = s->undo;
 
-	while (n <= INSTANCES_LEFT && (fds[n] = inotify_init1(IN_NONBLOCK | IN_CLOEXEC)) >= 0)
-		n++;
-	enough = n > INSTANCES_LEFT;
-	while (n > (enough ? 1 : 0))
-		(void)close(fds[--n]);
-	return enough ? fds[0] : -1;
+	if (!u->appends && (u->appends = malloc(sizeof(*u->appends))))
+		*u->appends = (struct appends){.notify = -1, .next_notify = -1};
+	return u->appends;
 }
 
-static int watch_file(struct shepherd *s, int own)
+static void switch_notifier(struct shepherd *s)
 {
 	struct appends *all = s->undo->appends;
-	char path[40];
 
-	if (all->notify < 0)
-		all->notify = open_instance();
-	if (all->notify >= 0 && !all->watch)
-		all->watch = loop_add_fd(s->loop, all->notify, EPOLLIN, on_event, s);
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", own);
-	return all->watch ? inotify_add_watch(all->notify, path, IN_ACCESS | IN_OPEN | IN_MODIFY) : -1;
+	if (all->n || all->next_notify < 0)
+		return;
+	loop_remove(all->watch);
+	cleanup_closep(&all->notify);
+	all->notify = take_fd(&all->next_notify);
+	all->watch = loop_add_fd(s->loop, all->notify, EPOLLIN | EPOLLET, on_event, s);
+}
+
+void appends_set_notifier(struct shepherd *s, int fd)
+{
+	struct appends *all = table_of(s);
+
+	if (!all) {
+		(void)close(fd);
+		return;
+	}
+	cleanup_closep(&all->next_notify);
+	all->next_notify = fd;
+	switch_notifier(s);
 }
 
 /* Nobody tells us of the other clients of a file server. */
@@ -153,12 +181,9 @@ static bool can_be_cut(int own, uint64_t *ret_size)
 /* NULL: it is an effect. */
 static struct appended *add_file(struct shepherd *s, int fd, const struct undo_descriptor *x)
 {
-	struct appends *all = s->undo->appends ?: calloc(1, sizeof(*all));
+	struct appends *all = table_of(s);
 	struct appended *v, *f;
 
-	if (all && !s->undo->appends)
-		all->notify = -1;
-	s->undo->appends = all;
 	v = all ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
 	if (!v) {
 		undo_note_effect(s, EFFECT_UNWATCHED, NULL);
@@ -167,8 +192,8 @@ static struct appended *add_file(struct shepherd *s, int fd, const struct undo_d
 	all->v = v;
 	f = &v[all->n++];
 	*f = (struct appended){x->device, x->inode, x->copy, .watch = -1, .writer = fd};
-	if (can_be_cut(x->copy, &f->size))
-		f->watch = watch_file(s, x->copy);
+	if (all->watch && can_be_cut(x->copy, &f->size))
+		f->watch = watch_file(all, x->copy);
 	f->end = f->size;
 	return f->watch >= 0 || give_up(s, f, EFFECT_UNWATCHED) ? f : NULL;
 }
@@ -210,7 +235,8 @@ void appends_after(struct shepherd *s, int fd, struct undo_descriptor *x, int64_
 		f->end = MAX(f->end, (uint64_t)lseek(x->copy, 0, SEEK_CUR));
 	else /* the position would count what others have written, too */
 		f->end += bytes;
-	(void)check_size(s, f);
+	if (check_size(s, f) && !f->stays)
+		inputs_note_output(s);
 }
 
 int appends_take_back(struct shepherd *s)
@@ -248,6 +274,8 @@ void appends_end(struct shepherd *s)
 		if (all->v[--all->n].watch >= 0)
 			(void)inotify_rm_watch(all->notify, all->v[all->n].watch);
 	}
+	if (all)
+		switch_notifier(s);
 }
 
 /* The watch was the maker's loop's. */
@@ -258,5 +286,6 @@ void appends_forget(struct shepherd *s)
 	if (!all)
 		return;
 	cleanup_closep(&all->notify);
+	cleanup_closep(&all->next_notify);
 	free(all->v);
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Files to which the process has appended since its checkpoint. Only for undo.c. */
+/* Files to which the process has appended since its checkpoint. Only for undo.c and inputs.c. */
 #ifndef GODWIT_HOME_APPENDS_H
 #define GODWIT_HOME_APPENDS_H
 
 #include "undo.h"
 
+void appends_set_notifier(struct shepherd *s, int fd); /* See undo_set_notifier(). */
+bool appends_has(const struct shepherd *s, uint64_t device, uint64_t inode);
 /* Each may note an effect, after which x is gone. x has a copy. */
 void appends_before(struct shepherd *s, int fd, struct undo_descriptor *x, int64_t at);
 void appends_after(struct shepherd *s, int fd, struct undo_descriptor *x, int64_t at, uint64_t bytes);

@@ -250,6 +250,16 @@ bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n)
 	return true;
 }
 
+const char *buffers_string(const struct deputy *d, unsigned arg)
+{
+	uint64_t at = d->call.placed[arg] - d->call.base;
+	char first;
+
+	if (!buffers_peek(d, arg, &first, 1) || !memchr(d->local + at, '\0', d->image_size - at))
+		return nullptr;
+	return (const char *)d->local + at;
+}
+
 bool buffers_have_room(const struct deputy *d)
 {
 	struct wire_bytes seg = d->call.m.segments;

@@ -10,6 +10,7 @@ int buffers_place(struct deputy *d) _must_check_; /* lays the request out in the
 int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* appends what the call has written to d->answer */
 /* Copies the first n bytes of an argument, as the guest has sent them. False: it has sent none. */
 bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n);
+const char *buffers_string(const struct deputy *d, unsigned arg); /* The same for a string; nullptr: there is none. */
 /* Does a restart block that the same call has left with these arguments point to them? */
 bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
 /* What the call that the deputy is in uses at the guest's own address. False: nothing. */

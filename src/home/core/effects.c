@@ -5,6 +5,7 @@
  * anything while no checkpoint holds or is wanted.
  */
 #include "effects.h"
+#include "inputs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,11 +13,11 @@
 
 #include "image/tracee.h"
 
-/* Other errors may have been taken from a socket, which reports each once. */
+/* A socket or a file reports a pending error only once. These errors are never pending; ETIMEDOUT may be. */
 static bool took_nothing(int64_t ret)
 {
-	return image_is_restart(ret) || ret == -EINTR || ret == -EAGAIN || ret == -ETIMEDOUT || ret == -ECHILD ||
-	       ret == -ESPIPE || ret == -EBADF;
+	return image_is_restart(ret) || ret == -EINTR || ret == -EAGAIN || ret == -ECHILD || ret == -ESPIPE ||
+	       ret == -EBADF;
 }
 
 static bool moves_position(unsigned nr, const uint64_t args[6])
@@ -76,6 +77,7 @@ static void judge_ahead(struct shepherd *s, unsigned nr, const uint64_t args[6])
 	case SYSC_UNDO_POSITION:
 		if (moves_position(nr, args))
 			undo_note_seek(s, fd);
+		inputs_note_descriptor(s, fd);
 		break;
 	case SYSC_UNDO_OPEN:
 		fine = opens_to_read(nr, args);
@@ -120,6 +122,8 @@ static bool has_taken(struct deputy *d, int64_t ret)
 	switch (sysc_undo(m->nr, m->args)) {
 	case SYSC_UNDO_WAIT:
 		return !took_nothing(ret);
+	case SYSC_UNDO_FLUSH: /* EINVAL says that the descriptor has nothing to flush. */
+		return ret < 0 && ret != -EINVAL && !took_nothing(ret);
 	case SYSC_UNDO_POLL:
 		return ret && !took_nothing(ret);
 	case SYSC_UNDO_POSITION:
@@ -139,8 +143,11 @@ void effects_after_call(struct deputy *d, int64_t ret)
 	d->call.appends = false;
 	if (undo_is_idle(d->s))
 		return;
-	if (appended)
+	if (appended && ret < 0 && !took_nothing(ret))
+		undo_note_effect(d->s, EFFECT_WRITE_FAILED, NULL);
+	else if (appended)
 		effects_after_write(d->s, (int)m->args[0], place_of(m), ret > 0 ? (uint64_t)ret : 0);
 	else if (has_taken(d, ret))
 		undo_note_effect(d->s, sysc_transfer(m->nr).reads ? EFFECT_INPUT : EFFECT_CALL, sysc_name(m->nr));
+	inputs_note_call(d, ret);
 }

@@ -16,6 +16,7 @@
 #include "buffers.h"
 #include "deputy.h"
 #include "home/loan/loans.h"
+#include "inputs.h"
 #include "mailbox.h"
 
 #include <dirent.h>
@@ -25,9 +26,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -90,7 +93,7 @@ static struct undo_descriptor describe(const struct shepherd *s, int fd)
 		x.kind = kind_of_device(st.stx_rdev_major, st.stx_rdev_minor);
 	else if (S_ISDIR(st.stx_mode) || (S_ISREG(st.stx_mode) && !is_queue(link)))
 		x.kind = UNDO_FILE;
-	x.device = (uint64_t)st.stx_dev_major << 32 | st.stx_dev_minor;
+	x.device = makedev(st.stx_dev_major, st.stx_dev_minor);
 	x.inode = st.stx_ino;
 	return x;
 }
@@ -137,11 +140,12 @@ static bool is_locked(const struct undo *u, const struct undo_descriptor *x)
 
 /* ---- while it holds -------------------------------------------------------------------------------------------- */
 
-void undo_end(struct shepherd *s)
+static void release_all(struct shepherd *s)
 {
 	struct undo *u = s->undo;
 
 	appends_end(s);
+	inputs_end(s);
 	while (u->fds_n)
 		cleanup_closep(&u->fds[--u->fds_n].copy);
 	free(take_ptr(u->fds));
@@ -151,10 +155,29 @@ void undo_end(struct shepherd *s)
 	u->repeated = u->keeps_closed = false;
 }
 
+static void end_checkpoint(struct shepherd *s, bool by_effect)
+{
+	bool held = undo_holds(s);
+
+	release_all(s);
+	if (held)
+		s->undo->ended(s, by_effect);
+}
+
+void undo_end(struct shepherd *s)
+{
+	end_checkpoint(s, false);
+}
+
+void undo_set_notifier(struct shepherd *s, int fd)
+{
+	appends_set_notifier(s, fd);
+}
+
 void undo_forget(struct shepherd *s)
 {
 	appends_forget(s);
-	undo_end(s);
+	release_all(s);
 	s->undo->effect = EFFECT_NONE;
 }
 
@@ -166,15 +189,12 @@ void undo_watch(struct shepherd *s)
 void undo_note_effect(struct shepherd *s, enum effect effect, const char *detail)
 {
 	struct undo *u = s->undo;
-	bool held = undo_holds(s);
 
 	if (effect == EFFECT_NONE || undo_is_idle(s))
 		return;
 	u->effect = effect;
 	u->detail = detail;
-	undo_end(s);
-	if (held)
-		u->ended(s);
+	end_checkpoint(s, true);
 }
 
 void undo_note_repeated(struct shepherd *s)
@@ -220,9 +240,26 @@ void undo_note_guest_lives(struct shepherd *s)
 		undo_note_effect(s, EFFECT_SIGNAL, NULL);
 }
 
+/* A descendant's standard output may be a pipe or file within the job, whose reader must not get anything twice. */
+static bool is_output_of_job(const struct shepherd *s, int fd)
+{
+	const struct undo_descriptor *old = old_descriptor(s, fd);
+	const struct undo *u = s->undo;
+	struct undo_descriptor x;
+
+	if (fd != STDOUT_FILENO && fd != STDERR_FILENO)
+		return false;
+	x = old ? *old : describe(s, fd);
+	for (size_t i = 0; i < ARRAY_SIZE(u->outputs); i++) {
+		if (x.inode && x.inode == u->outputs[i].inode && x.device == u->outputs[i].device)
+			return true;
+	}
+	return false;
+}
+
 bool undo_note_output(struct shepherd *s, int fd, enum effect otherwise)
 {
-	bool repeats = (s->options & RUN_REPEAT_OUTPUT) && (fd == STDOUT_FILENO || fd == STDERR_FILENO);
+	bool repeats = (s->options & RUN_REPEAT_OUTPUT) && is_output_of_job(s, fd);
 
 	if (repeats)
 		undo_note_repeated(s);
@@ -269,6 +306,10 @@ void undo_before_append(struct shepherd *s, int fd, int64_t at)
 
 	if (!x || x->read_only) /* no checkpoint holds yet, or the call fails */
 		return;
+	if (x->copy < 0) /* From now on, a change of this file passes for the process's own. */
+		inputs_check(s, INPUTS_SOME);
+	if (!undo_holds(s))
+		return;
 	if (x->copy < 0)
 		x->copy = proc_copy_fd(s->pid, fd);
 	if (x->copy < 0)
@@ -290,6 +331,7 @@ void undo_look(struct shepherd *s)
 	if (undo_holds(s) && !loans_sharers_sleep(s))
 		undo_note_effect(s, EFFECT_POSITION, NULL);
 	appends_look(s);
+	inputs_check(s, INPUTS_SOME);
 }
 
 /* Numbered as in s->maps. */
@@ -381,6 +423,20 @@ static int note_mappings(struct shepherd *s)
 	return r;
 }
 
+/* Others cannot write to a file that the process maps shared and writable: memory/leases.c. */
+static void note_mapped_inputs(struct shepherd *s)
+{
+	const struct image_maps *m = &s->undo->files;
+
+	for (size_t i = 0; undo_holds(s) && i < m->n; i++) {
+		const struct image_vma *v = &m->v[i];
+		bool writes = (v->flags & VMA_SHARED) && (v->prot & PROT_WRITE);
+
+		if (v->file && !writes && (i == 0 || v->file != v[-1].file))
+			inputs_note_mapping(s, v);
+	}
+}
+
 void undo_note_masks(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->threads_n; i++)
@@ -402,19 +458,20 @@ int undo_begin(struct shepherd *s, struct err *e)
 {
 	int r;
 
-	undo_end(s);
+	release_all(s);
 	s->undo->taken_ns = clock_mono_ns();
 	loans_forget_sharers(s);
 	r = each_descriptor(s, note_descriptor);
 	if (r == 0)
 		r = note_mappings(s);
 	if (r < 0) {
-		undo_end(s);
+		release_all(s);
 		return err_set(e, r, "its descriptors and mappings cannot be read: %s", strerror(-r));
 	}
 	undo_note_masks(s);
 	s->undo->state = UNDO_HOLDS;
-	return 0;
+	note_mapped_inputs(s);
+	return undo_holds(s) ? 0 : err_set(e, -ENOMEM, "the files that it maps cannot be watched");
 }
 
 /* ---- going back ------------------------------------------------------------------------------------------------ */

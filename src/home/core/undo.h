@@ -25,6 +25,9 @@ enum effect {
 	EFFECT_UNMAP,
 	EFFECT_OBJECT,
 	EFFECT_SPILL,
+	EFFECT_CHANGED,
+	EFFECT_SAMPLE,
+	EFFECT_UNTRACKED,
 	EFFECT__MAX
 };
 
@@ -42,7 +45,7 @@ struct undo_signal {
 	siginfo_t info;
 };
 
-/* Only undo.c and appends.c write it. */
+/* Only undo.c, appends.c and inputs.c write it, but for `outputs`. */
 struct undo {
 	enum {
 		UNDO_IDLE, /* nothing is judged */
@@ -51,7 +54,10 @@ struct undo {
 	} state;
 	enum effect effect; /* the last one that was noticed; EFFECT_NONE: none yet */
 	const char *detail; /* the name of its call or message; static */
-	void (*ended)(struct shepherd *s); /* is called when an effect ends a checkpoint */
+	void (*ended)(struct shepherd *s, bool by_effect); /* is called whenever a checkpoint stops holding */
+	struct {
+		uint64_t device, inode;
+	} outputs[2]; /* the job's own standard output and error, which RUN_REPEAT_OUTPUT lets repeat */
 	bool repeated; /* there has been output that will appear again */
 	bool keeps_closed; /* we hold a file that the process has closed */
 	uint64_t taken_ns;
@@ -60,14 +66,15 @@ struct undo {
 	struct image_maps files; /* the deputy's mappings on which the image relies */
 	struct undo_signal signals[4];
 	size_t signals_n;
-	struct appends *appends; /* NULL: it has written to no file yet */
+	struct appends *appends; /* NULL: godwitd has sent no inotify instance, and it has written to no file */
+	struct inputs *inputs; /* NULL: it has consulted nothing since the checkpoint */
 };
 
 struct undo_descriptor {
 	enum { FD_NEW, FD_OLD, FD_CLOSED } state; /* at the checkpoint it was not open; it still is; no longer */
 	enum undo_kind kind;
 	bool own; /* no other process uses its position */
-	bool moved, written;
+	bool moved, written, consulted;
 	bool read_only, cloexec, locked;
 	uint64_t device, inode, position;
 	int copy; /* ours, if it is closed or written; else -1 */
@@ -80,6 +87,7 @@ int undo_begin(struct shepherd *s, struct err *e) _must_check_;
 void undo_end(struct shepherd *s); /* UNDO_IDLE, without an effect */
 void undo_forget(struct shepherd *s); /* in the shepherd of a child */
 void undo_look(struct shepherd *s); /* for effects of which no event tells */
+void undo_set_notifier(struct shepherd *s, int fd); /* Takes over the inotify instance that godwitd has sent. */
 void undo_look_at_mappings(struct shepherd *s); /* the deputy's have changed */
 /* The deputies stand, with all signals blocked, and no loan is out. After an error the process cannot go on. */
 int undo_take_back(struct shepherd *s, struct err *e) _must_check_;

@@ -8,6 +8,7 @@
 #include "direct.h"
 #include "lent.h"
 #include "temporary.h"
+#include "home/core/inputs.h"
 #include "home/core/link.h"
 
 #include <errno.h>
@@ -65,6 +66,7 @@ bool loan_enter(struct shepherd *s, struct loan *l)
 
 int loan_grant(struct deputy *d, const struct loan *l, const struct loan_tags *t)
 {
+	inputs_note_descriptor(d->s, l->fd);
 	return loan_put_grant(link_out(d->s->link), d->call.m.seq, l, t);
 }
 

@@ -12,6 +12,7 @@
 #include "home/core/calls.h"
 #include "direct.h"
 #include "home/core/effects.h"
+#include "home/core/inputs.h"
 #include "home/core/link.h"
 #include "home/core/undo.h"
 #include "home/orders.h"
@@ -142,6 +143,8 @@ static int begin_call(struct shepherd *s, struct long_call *c)
 	c->own = lent_is_plain(s, fd) ? proc_copy_fd(s->pid, fd) : -1;
 	if (c->own < 0 || !suits_call(s, c, fd, &st) || !find_place(c, (uint64_t)st.st_size))
 		return refuse_call(s, c->m.seq, false);
+	if (c->is.reads)
+		inputs_note_descriptor(s, fd);
 	if (!c->is.at)
 		undo_note_seek(s, fd);
 	if (c->is.reads)

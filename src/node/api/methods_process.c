@@ -259,6 +259,7 @@ static int req_waiting(struct request *req, struct waiting *ret)
 
 static int req_protection(struct request *req, struct protection *ret)
 {
+	const json_t *outputs = json_object_get(req->params, "outputs");
 	bool repeat = false, spill = false;
 	int64_t percent = -1;
 
@@ -267,6 +268,11 @@ static int req_protection(struct request *req, struct protection *ret)
 		return -EINVAL;
 	*ret = (struct protection){percent >= 0, percent >= 0 ? (uint8_t)percent : 0,
 				   (repeat ? RUN_REPEAT_OUTPUT : 0) | (spill ? RUN_SPILL : 0)};
+	if (outputs && !json_is_null(outputs) && json_array_size(outputs) != ARRAY_SIZE(ret->outputs)) {
+		req_invalid(req, "outputs");
+		return -EINVAL;
+	}
+	protection_set_outputs(ret, outputs);
 	return 0;
 }
 

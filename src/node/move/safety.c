@@ -3,7 +3,9 @@
 #include "safety.h"
 
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/param.h>
+#include <unistd.h>
 #include "base/say.h"
 #include "helpers.h"
 #include "move.h"
@@ -13,7 +15,6 @@
 #include "node/process/processes.h"
 
 #define ORDER_NS (30 * NSEC_PER_SEC) /* beside the image itself */
-#define TOO_OLD "a version of Godwit without checkpoints has sent it away; bring it home once"
 
 static void say_safety(const struct tracked *t, char *buf, size_t cap)
 {
@@ -26,7 +27,7 @@ static void say_safety(const struct tracked *t, char *buf, size_t cap)
 			       say_seconds((now - MIN(now, s->taken_ns)) / NSEC_PER_SEC).s);
 		return;
 	}
-	n = snprintf(buf, cap, "%s", s->known ? s->why : TOO_OLD);
+	n = snprintf(buf, cap, "%s", s->known ? s->why : "its shepherd has not reported yet");
 	if (s->next_ns > now + NSEC_PER_SEC && (size_t)n < cap)
 		(void)snprintf(buf + n, cap - (size_t)n,
 			       ". The next checkpoint is due in %s; `godwit checkpoint %d` takes one now",
@@ -74,8 +75,6 @@ void safety_order(struct tracked *t, struct request *req)
 	if (!s) {
 		req_refuse(req, REASON_ALREADY_THERE, "process %d is at home, where it depends on no other node",
 			   t->pid);
-	} else if (!s->known) {
-		req_refuse(req, REASON_NODE_VERSION, "process %d can have none: " TOO_OLD, t->pid);
 	} else if (s->waits ||
 		   helper_send(t->shepherd, NODE_FRAME(t->node, helper_checkpoint, &(struct wire_helper_checkpoint){0}),
 			       -1) < 0) {
@@ -92,6 +91,7 @@ void safety_heard(struct helper *h, const struct wire_helper_safety *m)
 {
 	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
 	struct safety *s = &h->safety;
+	bool frozen = t && tracked_on_disk(t); /* It has no checkpoint then, and needs none. */
 
 	s->known = true;
 	s->safe = m->safe;
@@ -103,12 +103,38 @@ void safety_heard(struct helper *h, const struct wire_helper_safety *m)
 		t->paid_ns = m->paid_ns;
 	if (m->answers && s->waits)
 		req_reply(take_request(s),
-			  json_pack("{s:I, s:b, s:I, s:o*}", "pid", (json_int_t)h->pid, "safe", s->safe, "bytes",
-				    (json_int_t)s->bytes, "why", s->why[0] ? json_text(s->why) : NULL));
+			  json_pack("{s:I, s:b, s:I, s:o*}", "pid", (json_int_t)h->pid, "safe", s->safe || frozen,
+				    "bytes", (json_int_t)s->bytes, "why", s->why[0] ? json_text(s->why) : NULL));
+}
+
+/* Returns the instance that another shepherd of the user has, or -1. */
+static int find_notifier(const struct helper *h, uid_t user)
+{
+	for (const struct helper *other = h->node->helpers; other; other = other->next) {
+		if (other != h && other->safety.has_notifier && other->safety.user == user)
+			return other->safety.notifier;
+	}
+	return -1;
+}
+
+int safety_notifier(struct tracked *t)
+{
+	struct safety *s = &t->shepherd->safety;
+
+	if (s->has_notifier)
+		return s->notifier;
+	s->user = t->ruid;
+	s->notifier = find_notifier(t->shepherd, s->user);
+	if (s->notifier < 0)
+		s->notifier = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	s->has_notifier = s->notifier >= 0;
+	return s->notifier;
 }
 
 void safety_end(struct helper *h)
 {
+	if (h->safety.has_notifier && find_notifier(h, h->safety.user) < 0)
+		(void)close(h->safety.notifier);
 	if (h->safety.waits && h->fate == HELPER_END_HOME)
 		req_refuse(take_request(&h->safety), REASON_ALREADY_THERE,
 			   "the process has come home, where it depends on no other node");

@@ -209,13 +209,18 @@ static void tell_protection(struct tracked *t)
 									       : (uint8_t)set->node_checkpoints,
 					    .options = t->protection.options,
 					    .paid_ns = t->paid_ns,
-					    .directory = wire_str(set->node_checkpoint_directory.text)};
+					    .directory = wire_str(set->node_checkpoint_directory.text),
+					    .out_device = t->protection.outputs[0],
+					    .out_inode = t->protection.outputs[1],
+					    .err_device = t->protection.outputs[2],
+					    .err_inode = t->protection.outputs[3]};
 	struct safety *s = &t->shepherd->safety;
 	char told[sizeof(s->told)];
 
-	(void)snprintf(told, sizeof(told), "%u %u %s", m.percent, m.options, set->node_checkpoint_directory.text);
+	(void)snprintf(told, sizeof(told), "%u %u %ju %ju %s", m.percent, m.options, (uintmax_t)m.out_inode,
+		       (uintmax_t)m.err_inode, set->node_checkpoint_directory.text);
 	if (strcmp(told, s->told) != 0 &&
-	    helper_send(t->shepherd, NODE_FRAME(t->node, helper_checkpoints, &m), -1) == 0)
+	    helper_send(t->shepherd, NODE_FRAME(t->node, helper_checkpoints, &m), safety_notifier(t)) == 0)
 		memcpy(s->told, told, sizeof(told));
 }
 
@@ -617,8 +622,18 @@ static void boot_id(char *buf, size_t cap)
 
 static json_t *protection_json(const struct tracked *t)
 {
-	return json_pack("{s:i, s:i, s:i}", "checkpoints", t->protection.has_share ? t->protection.percent : -1,
-			 "options", t->protection.options, "frozen_until", t->frozen_until);
+	const uint64_t *outputs = t->protection.outputs;
+
+	return json_pack("{s:i, s:i, s:i, s:[I, I, I, I]}", "checkpoints",
+			 t->protection.has_share ? t->protection.percent : -1, "options", t->protection.options,
+			 "frozen_until", t->frozen_until, "outputs", (json_int_t)outputs[0], (json_int_t)outputs[1],
+			 (json_int_t)outputs[2], (json_int_t)outputs[3]);
+}
+
+void protection_set_outputs(struct protection *p, const json_t *list)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(p->outputs); i++)
+		p->outputs[i] = (uint64_t)json_integer_value(json_array_get(list, i));
 }
 
 static void protection_load(struct tracked *t, const json_t *v)
@@ -627,6 +642,7 @@ static void protection_load(struct tracked *t, const json_t *v)
 
 	t->protection = (struct protection){percent >= 0, (uint8_t)MIN(MAX(percent, 0), CHECKPOINT_PERCENT_MAX),
 					    (uint8_t)json_get_int(v, "options", 0)};
+	protection_set_outputs(&t->protection, json_object_get(v, "outputs"));
 	t->frozen_until = (enum frozen_until)json_get_int(v, "frozen_until", UNTIL_ROOM);
 }
 

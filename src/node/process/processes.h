@@ -33,7 +33,11 @@ struct protection { /* what `godwit run` has chosen for a family */
 	bool has_share; /* else the node's setting holds */
 	uint8_t percent;
 	uint8_t options; /* enum run_option */
+	uint64_t outputs[4]; /* st_dev and st_ino of the root's standard output, and of its standard error */
 };
+
+struct json_t;
+void protection_set_outputs(struct protection *p, const struct json_t *list); /* What the list lacks becomes 0. */
 
 enum frozen_until { UNTIL_ROOM, UNTIL_MUCH_ROOM, UNTIL_MOVED };
 

@@ -78,6 +78,16 @@ def disk_fills(y: Yard) -> None:
         g.ends_as_unmoved()
 
 
+def thawed(y: Yard) -> None:
+    '''A process that has left the disk has no checkpoint, and nobody is told that it has.'''
+    with Staged(y, HOLDS) as g:
+        g.checkpoint()
+        g.move(DISK)
+        g.move('h2')
+        assert not g.is_safe()
+        g.until('the reason is told', lambda: 'turned off' in y.safety[g.pid][2])
+
+
 def next_host_dies(y: Yard) -> None:
     with Staged(y, HOLDS) as g:
         g.move(DISK)
@@ -90,4 +100,4 @@ def next_host_dies(y: Yard) -> None:
 
 staged.main({**{f'way {a} {b}': functools.partial(way, first=a, then=b) for a in ('home', 'h1') for b in ('home', 'h2')},
              **{f'{name} {a}': functools.partial(case, first=a) for name, case in staged.named(signals, stopped, no_room).items() for a in ('home', 'h1')},
-             **staged.named(disk_fills, next_host_dies)})
+             **staged.named(disk_fills, thawed, next_host_dies)})

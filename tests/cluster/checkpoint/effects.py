@@ -37,6 +37,13 @@ EFFECTS = {
     'unmap': ("f = open('in'); m = mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)", 'm.close()', ''),
     'thread': ('', 'threading.Thread(target=time.sleep, args=(1000,), daemon=True).start()', ''),
     'reap': ("c = subprocess.Popen(['true'])", 'c.wait()', 'wait'),
+    'timed-out-socket': ('''
+l = socket.create_server(('127.0.0.1', 0)); l.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1); a = socket.create_connection(l.getsockname())
+a.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 100); a.send(bytes(1 << 20), socket.MSG_DONTWAIT); select.select([a], [], [])''',
+                         'assert libc.recv(a.fileno(), bytes(9), 9, 0) < 0 and ctypes.get_errno() == 110', 'recv'),
+    'sample': ('', "print(open('/proc/loadavg').read())", 'sampling'),
+    'old-sample': ("f = os.open('/proc/uptime', os.O_RDONLY)", 'print(os.pread(f, 99, 0))', 'sampling'),
+    'free-space': ('', "print(os.statvfs('.'))", 'sampling'),
     'own-reader': ('', "print(1); open('/proc/self/fd/1').read()", ''),
 }
 
@@ -48,6 +55,58 @@ def effect(y: Yard, before: str, after: str, why: str) -> None:
         g.is_not_safe(why)
         g.kill_host()
         g.is_lost()
+
+
+def overwrite(path: str) -> None:
+    with open(path, 'r+b') as f:
+        f.write(b'x')
+
+
+def populate(directory: str) -> None:
+    os.mkdir(f'{directory}/dir')
+    os.symlink('../in', f'{directory}/dir/link')
+    for i in range(3):
+        os.mkdir(f'{directory}/dir/{i}')
+
+
+MANY_LOOKUPS = "for _ in range(5000): os.path.exists('dir/0'), os.path.exists('dir/absent')\n"
+# what the process does before the checkpoint and after it, and what then happens to which name
+INPUTS = {
+    'removed': ('', "print(len(open('in').read()))", os.remove, 'in'),
+    'rotated': ('', "print(len(open('in').read()))", lambda p: (os.rename(p, p + '.1'), os.mkdir(p)), 'in'),
+    'overwritten': ('', "print(open(os.path.abspath('in')).read(9))", overwrite, 'in'),
+    'open-before': ("f = open('in', 'rb', 0); [f.read(8) for _ in range(99)]", 'print([f.read(8) for _ in range(99)])', overwrite, 'in'),
+    'closed-since': ("f = open('in', 'rb', 0)", 'print(len(f.read())); f.close()', overwrite, 'in'),
+    'mapped': ("f = open('in'); m = mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ)", 'print(m[:9])', overwrite, 'in'),
+    'listed': ('', "print(os.listdir('dir'))", os.rmdir, 'dir/1'),
+    'asked': ('', "print(os.path.getsize('in'))", lambda p: os.truncate(p, 1), 'in'),
+    'by-link': ('', "print(os.path.getsize('dir/link'))", overwrite, 'in'),
+    'by-directory': ("d = os.open('dir', os.O_PATH)", "print(os.access('2', os.R_OK, dir_fd=d))", os.rmdir, 'dir/2'),
+    'from-above': ('', "print(os.path.getsize(f'../{os.path.basename(os.getcwd())}/in'))", os.remove, 'in'),
+    'appeared': ('', "print(os.path.exists('stop'))", os.mkdir, 'stop'),
+    'cached': ('', MANY_LOOKUPS + "print([os.path.exists(f'dir/{i}') for i in range(9)])", os.mkdir, 'dir/7'),
+}
+
+
+def changed_input(y: Yard, name: str, noticed: bool) -> None:
+    '''The output stays whole, whether home notices the change before the host dies or only afterwards.'''
+    before, after, change, path = INPUTS[name]
+    with Staged(y, f'{before}\nstage()\n{after}\nos.getsid(0); stage()', files=FILES, prepare=populate) as g:
+        g.checkpoint()
+        g.step()
+        assert g.is_safe(), y.safety[g.pid]
+        shepherd, size = y.helpers(g.pid)[0], os.fstat(g.p.out.fileno()).st_size
+        if noticed:
+            change(f'{g.dir}/{path}')
+            g.is_not_safe('changed or gone')
+            g.kill_host()
+        else:
+            os.kill(shepherd, signal.SIGSTOP)
+            g.kill_host()
+            change(f'{g.dir}/{path}')
+            os.kill(shepherd, signal.SIGCONT)
+        g.is_lost()
+        assert len(g.p.said()) == size > 0
 
 
 PRINTS = 'stage(); print(1); os.getsid(0); stage(); print(2)'
@@ -91,9 +150,35 @@ def late_neighbour(y: Yard, who: str, fault: str) -> None:
         assert who == 'reader' or b'other\n' in g.p.said()
 
 
+INTO_CAT = "cat = subprocess.Popen('cat', stdin=-1); os.dup2(cat.stdin.fileno(), 1); "
+
+
+def inner_output(y: Yard) -> None:
+    '''Only the job's own output may repeat, not what it has put in its place since.'''
+    staged.protect(y, options=staged.REPEAT_OUTPUT)
+    for redirect, why in (INTO_CAT, 'pipe'), ("os.dup2(os.open('in', os.O_WRONLY), 1); ", 'overwritten'):
+        with Staged(y, 'stage(); ' + redirect + PRINTS, files=FILES) as g:
+            g.until('its shepherd has the settings', lambda: g.pid in y.safety)
+            g.step()
+            g.checkpoint()
+            g.step()
+            g.is_not_safe(why)
+            g.kill_host()
+            g.is_lost()
+
+
+def broken_output(y: Yard) -> None:
+    '''An error is reported only once, also by a stream that may repeat.'''
+    staged.protect(y, options=staged.REPEAT_OUTPUT)
+    with Staged(y, "a, b = socket.socketpair(); os.dup2(a.fileno(), 1); b.close(); stage(); libc.write(1, b'x', 1); stage()") as g:
+        g.checkpoint()
+        g.step()
+        g.is_not_safe('')
+
+
 def repeat_output(y: Yard) -> None:
     staged.protect(y, options=staged.REPEAT_OUTPUT)
-    with Staged(y, "cat = subprocess.Popen('cat', stdin=-1); os.dup2(cat.stdin.fileno(), 1); " + PRINTS) as g:
+    with Staged(y, INTO_CAT + PRINTS) as g:
         g.checkpoint()
         g.step()
         g.until('the line has come', lambda: g.p.said() == b'1\n')
@@ -144,15 +229,13 @@ stage(); os.read(f, 8); os.getsid(0); stage()'''
 
 
 def no_inotify(y: Yard) -> None:
-    '''Guests leave their user instances of inotify. Without one, a write is an effect.'''
+    '''A guest that logs needs none of its user's inotify instances.'''
     with Staged(y, PRINTS, user=54321) as g:
         ready, done = os.pipe(), os.pipe()
         hog = os.fork()
         if not hog:
             os.setuid(54321)
-            fds = list(iter(ctypes.CDLL(None).inotify_init, -1))
-            for fd in fds[:10]:
-                os.close(fd)
+            list(iter(ctypes.CDLL(None).inotify_init, -1))
             os.close(done[1])
             os.write(ready[1], b'.')
             os._exit(len(os.read(done[0], 1)))
@@ -163,13 +246,26 @@ def no_inotify(y: Yard) -> None:
             os.read(ready[0], 1)
             g.checkpoint()
             g.step()
-            g.is_not_safe('inotify')
-            assert 'anon_inode:inotify' not in promises.open_files(y.helpers(g.pid)[0])
+            g.survives()
         g.ends_as_unmoved()
+
+
+def two_logs(y: Yard) -> None:
+    '''Two guests share an inotify instance. A reader of one log ends only that guest's checkpoint.'''
+    with Staged(y, PRINTS) as a, Staged(y, PRINTS) as b:
+        for g in a, b:
+            g.checkpoint()
+            g.step()
+        read_output(a)
+        a.is_not_safe('opened or read')
+        b.survives()
+        b.ends_as_unmoved()
 
 
 staged.main({**{f'effect {name}': functools.partial(effect, before=row[0], after=row[1], why=row[2]) for name, row in EFFECTS.items()},
              **{f'neighbour {who}': functools.partial(neighbour, who=who) for who in NEIGHBOURS},
              **{f'late-neighbour {who} {fault}': functools.partial(late_neighbour, who=who, fault=fault)
                 for who in NEIGHBOURS for fault in ('shep-go-back', 'shep-cut')},
-             **staged.named(repeat_output, late_read, shared_position, no_inotify)})
+             **{f'input {name}': functools.partial(changed_input, name=name, noticed=False) for name in INPUTS},
+             'input noticed': functools.partial(changed_input, name='removed', noticed=True),
+             **staged.named(repeat_output, inner_output, broken_output, late_read, shared_position, no_inotify, two_logs)})

@@ -53,6 +53,7 @@ for t in threads: t.join()
 print(sums == copies)''',
     'waits-for-child': '''
 child = subprocess.Popen(['sh', '-c', 'until [ -e go2 ]; do sleep 0.1; done; exit 7']); stage(); arrive(); print(child.wait())''',
+    'own-figures': "stage(); print(len(open('/proc/self/status').read()) > 0, os.fstat(1).st_size); print(os.path.getsize('stages')); stage()",
     'null': "null = open('/dev/null', 'wb', 0); stage(); null.write(os.urandom(9) + open('/dev/urandom', 'rb', 0).read(9)); stage()",
     'maps': '''
 f = open('in0', 'r+b'); m = mmap.mmap(f.fileno(), 0); stage(); m[0] += 1; m[9000] += 1; stage(); m.close(); print(hashlib.md5(f.read()).hexdigest())''',

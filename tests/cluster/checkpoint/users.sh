@@ -55,6 +55,10 @@ says "why says what helps" 0 "It is not safe: it has" on n1 godwit why "$pid"
 piped=$pid
 on_terminal repeats "--checkpoints 50 --repeat-output" "| cat"
 is_called "unless its output may repeat" True ""
+on_terminal inner "--checkpoints 0% --repeat-output sh -c '\"\$@\" | cat' sh"
+wait_for "it gets one" 60 on n1 godwit checkpoint "$pid"
+is_called "a pipe within the job never repeats" False "pipe"
+ends_right inner
 pid=$plain
 is_called "the default makes it safe" True ""
 has "ps has a column" SAFE "$(on_tty "godwit ps")"
