@@ -123,7 +123,7 @@ static bool grow_states(int fd)
 }
 
 /* A gate that still owes an answer is not asked again, so one that hangs delays its holder only once. */
-static int register_lease(int fd)
+static int register_lease(enum gate_type type, int fd)
 {
 	uint64_t deadline = clock_mono_ns() + GATE_TIMEOUT_NS;
 
@@ -131,7 +131,7 @@ static int register_lease(int fd)
 		;
 	if (gate.socket < 0 || gate.answer_is_due || ((size_t)fd >= gate.states_n && !grow_states(fd)))
 		return -ENOLCK;
-	tell_gate(GATE_HOLD, fd, -1);
+	tell_gate(type, fd, -1);
 	gate.answer_is_due = true;
 	while (gate.answer_is_due && gate.socket >= 0 && sock_wait(gate.socket, POLLIN, deadline) > 0)
 		(void)read_message();
@@ -157,20 +157,30 @@ static bool is_local(int fd)
 
 /* The kernel counts a writer before it looks for the gate's mark. So a writer that has missed the mark makes F_SETLEASE
  * fail. Without F_SETOWN, a thread's id would be taken for that of a process, and no signal would come. */
-int lease_take(int fd)
+static int take(enum gate_type type, int fd)
 {
 	int r;
 
 	if (!is_local(fd))
 		return -ENOLCK;
 	(void)pthread_mutex_lock(&gate.lock);
-	r = register_lease(fd);
+	r = register_lease(type, fd);
 	(void)pthread_mutex_unlock(&gate.lock);
-	if (r == 0 && (fcntl(fd, F_SETOWN, getpid()) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0))
+	if (r == 0 && type == GATE_HOLD && (fcntl(fd, F_SETOWN, getpid()) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0))
 		r = -errno;
 	if (r < 0)
 		lease_drop(fd);
 	return r;
+}
+
+int lease_take(int fd)
+{
+	return take(GATE_HOLD, fd);
+}
+
+int lease_bar_opens(int fd)
+{
+	return take(GATE_BAR, fd);
 }
 
 bool lease_is_broken(int fd)

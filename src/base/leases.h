@@ -17,7 +17,8 @@
 
 enum gate_type : int32_t {
 	GATE_HOLD, /* The holder is about to take a lease on its descriptor `value`. */
-	GATE_HELD, /* The gate answers GATE_HOLD with 0 or -errno. */
+	GATE_BAR, /* As GATE_HOLD, but without a lease, and all openers are to wait. */
+	GATE_HELD, /* The gate answers these two with 0 or -errno. */
 	GATE_WANTED, /* An opener waits for the lease on descriptor `value`. SIGIO follows. */
 	GATE_DROP, /* The lease on descriptor `value` has ended. */
 	GATE_FORKED, /* A child of the holder passes the other end of its own connection. */
@@ -38,6 +39,8 @@ void lease_gate_forked(void);
 /* Takes a read lease on fd. -EAGAIN: the file is open for writing. -ENOLCK: there is no gate, or the file is not on a
  * local file system. Or another -errno. */
 int lease_take(int fd) _must_check_;
+/* Makes every open() of the file by another process wait until lease_drop(). Errors are those of lease_take(). */
+int lease_bar_opens(int fd) _must_check_;
 /* Does a writer wait for the lease, or has it ended? SIGIO tells when to ask. */
 bool lease_is_broken(int fd);
 /* Ends the lease on fd, if it has one. The holder must call this before it closes fd. */

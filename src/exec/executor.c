@@ -29,6 +29,7 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
+#include "../base/leases.h"
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "../files/files.h"
@@ -160,7 +161,6 @@ static int on_ping(struct executor *x, const struct wire_exec_ping *m)
 		return -EPROTO;
 	x->files_patience_ns = m->id * NSEC_PER_SEC;
 	link_be_patient(x->link, x->files_patience_ns + FILES_CALLER_MORE_NS);
-	serve_end_unread_leases(x->serve);
 	return 0;
 }
 
@@ -366,11 +366,10 @@ static void on_signal(void *arg, int signo)
 
 	if (signo == SIGTERM)
 		end("told to");
-	if (signo == SIGIO) {
-		if (x->serve)
-			serve_wanted(x->serve);
+	if (signo == SIGIO && x->serve)
+		serve_wanted(x->serve);
+	if (signo == SIGIO || x->serve) /* The server of files waits for its own children. */
 		return;
-	}
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		for (i = 0; i < x->n_keepers && x->keepers[i] != pid; i++)
 			;
@@ -542,6 +541,7 @@ int main(int argc, char **argv)
 		log_error("%s", e.text);
 		return 1;
 	}
+	lease_gate_connect(o.run);
 	r = become_user(&o, &hello);
 	if (r == 0)
 		r = start_maker(&x, &hello);

@@ -177,7 +177,7 @@ static void bar_is_over(void *arg)
 		closes_lift_bar(b->file);
 }
 
-/* Not for the copies that children close, as an open(2) with O_NONBLOCK fails meanwhile. A file that is kept bars
+/* Not for the copies that children close, as each would hold up others. A file that is kept bars
  * writers by its own lease. */
 bool closes_wants_bar(const struct file *f, pid_t thread)
 {

@@ -6,21 +6,27 @@
  * write to it there. Then the kernel drops what it has (notice.h), and FILES_DROPPED lets the writer go on. A file that
  * may not be kept is opened with direct_io, so that each read() asks.
  *
- * A write() is answered when it is sent, unless room is short there: all that follows passes the same link behind it.
- * Should it fail after all, the next write(), fsync() or close() says so, and with close() also loss.h.
+ * A write() is answered when it is sent, if space has just been reserved for it: all that follows passes the same link
+ * behind it. Should it fail after all, as on a failing disk, the next write(), fsync() or close() says so, and with
+ * close() also loss.h.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include "../base/clock.h"
 #include "../wire/ticket.h"
 #include "files.h"
+#include "holders.h"
 #include "loss.h"
 #include "reopen.h"
 #include "tree.h"
 #include "wal.h"
+
+#define RESERVED_NS (50 * NSEC_PER_MSEC) /* After such a pause a write can afford to wait for its own result. */
+#define WRITE_COST 4096 /* bytes of the reserve that any write may take besides its own */
 
 struct file *file_of(const struct fuse_file_info *fi)
 {
@@ -83,6 +89,8 @@ void file_close(struct tree *t, struct file *f)
 		remote_number_free(f->remote, f->number);
 	}
 	closes_follow(t, f, identity);
+	locking_forget_file(f);
+	loop_remove(take_ptr(f->pause));
 	f->number = 0;
 	file_loose(f);
 }
@@ -161,6 +169,29 @@ static bool store(struct tree *t, const struct inode *i, const struct wire_bytes
 	       fuse_lowlevel_notify_store(i->mount->session, (uintptr_t)i, 0, &v, 0) == 0;
 }
 
+/* A file that is not being written must not keep space from others. */
+static void check_pause(void *arg)
+{
+	struct file *f = arg;
+	uint64_t now = clock_mono_ns();
+
+	f->pause = NULL;
+	if (now < f->reserved_ns + RESERVED_NS) {
+		f->pause = loop_add_timer(f->remote->all->loop, f->reserved_ns + RESERVED_NS, check_pause, f);
+		return;
+	}
+	f->paused_ns = now;
+	remote_mention(f->remote, &(struct wire_files_ask){.what = FILES_PAUSE, .file = f->number});
+}
+
+static void note_reserve(struct file *f, const struct wire_files_answer *a, uint64_t end)
+{
+	f->reserved_ns = a->kept & FILES_RESERVED && f->remote->asked_ns > f->paused_ns ? clock_mono_ns() : 0;
+	f->reserved_to = f->reserved_ns ? MAX(f->reserved_to, end + FILES_AHEAD) : 0;
+	if (f->reserved_ns && f->number && !f->pause)
+		f->pause = loop_add_timer(f->remote->all->loop, f->reserved_ns + RESERVED_NS, check_pause, f);
+}
+
 static void set_up(struct call *c, const struct wire_files_answer *a, struct inode *i, const struct wire_file_entry *e)
 {
 	struct file *f = c->file;
@@ -170,11 +201,11 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	told_keep(c->tree->told, fuse_req_ctx(c->req)->pid, i, e);
 	reopen_end(c->req);
 	f->kept = f->cached = a->kept & FILES_KEPT;
-	f->is_short = a->kept & FILES_SHORT;
+	note_reserve(f, a, e->size);
 	f->barred = a->kept & FILES_BARRED;
 	/* SQLite shows others what it has written to its log without fsync(), so an error must not come later. */
 	f->syncs = c->fi.flags & (O_SYNC | O_DSYNC) || wal_is_log_name(i->name);
-	if ((c->fi.flags & O_ACCMODE) != O_RDONLY)
+	if ((c->fi.flags & O_ACCMODE) != O_RDONLY || c->fi.flags & FILES_TO_EXECUTE)
 		closes_expect(c->tree, f);
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
@@ -347,7 +378,7 @@ static void released(void *arg)
 }
 
 /* Pages that came under this file's lease would outlast it, and be shown by the file that has none. */
-void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+static void release_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct file *f = file_of(fi);
@@ -469,6 +500,10 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 	const struct file *f = file_of(fi);
 	struct call *c;
 
+	if ((unsigned)cmd == HOLDERS_IOCTL) {
+		holders_found(req, f);
+		return;
+	}
 	if ((unsigned)cmd != TICKET_IOCTL || !f || !f->kept) {
 		(void)fuse_reply_err(req, ENOTTY);
 		return;
@@ -480,17 +515,18 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */
 
-/* An answer with an error does not say how much room there is. */
-static bool may_be_short(const struct wire_files_answer *a)
+static bool is_reserved(const struct file *f, uint64_t end)
 {
-	return a->error || a->kept & FILES_SHORT;
+	return f->reserved_ns > f->remote->short_ns && clock_mono_ns() < f->reserved_ns + RESERVED_NS &&
+	       end <= f->reserved_to;
 }
 
 /* A write that has been answered already. */
 struct ahead {
 	struct file *file;
 	struct remote *remote;
-	size_t size;
+	size_t cost;
+	uint64_t end;
 	pid_t thread;
 };
 
@@ -498,10 +534,12 @@ static void note_error(const struct ahead *w, const struct wire_files_answer *a)
 {
 	struct file *f = w->file;
 
-	f->is_short = may_be_short(a);
+	note_reserve(f, a, w->end);
+	if (!(a->kept & FILES_RESERVED)) /* Other files may count on the same reserve. */
+		w->remote->short_ns = clock_mono_ns();
 	if (f->error)
 		return;
-	f->error = a->error ? -a->error : a->value < w->size ? ENOSPC : 0;
+	f->error = -a->error;
 	f->writer = w->thread;
 	f->loss_told = false;
 }
@@ -510,7 +548,7 @@ static void written_ahead(void *arg, const struct wire_files_answer *a)
 {
 	struct ahead *w = arg;
 
-	remote_written(w->remote, w->size);
+	remote_written(w->remote, w->cost);
 	note_error(w, a);
 	w->file->writes--;
 	file_loose(w->file);
@@ -533,7 +571,7 @@ static void written(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
-	c->file->is_short = may_be_short(a);
+	note_reserve(c->file, a, c->at + a->value);
 	reply_count(c, a);
 }
 
@@ -541,7 +579,7 @@ static void written(void *arg, const struct wire_files_answer *a)
 static void note_growth(fuse_req_t req, struct file *f)
 {
 	tree_changed(fuse_req_userdata(req), f->inode);
-	f->is_short = true;
+	f->reserved_ns = 0;
 }
 
 static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,
@@ -550,9 +588,10 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 	struct file *f = file_of(fi);
 	struct wire_files_ask m = {.what = FILES_WRITE,
 				   .file = f->number,
-				   .flags = fi->flags & O_APPEND ? FILES_AT_END : FILES_IN_PLACE,
+				   .flags = fi->flags & O_APPEND ? FILES_AT_END : 0,
 				   .at = (uint64_t)off,
 				   .data = {(const uint8_t *)bytes, size}};
+	size_t cost = size + WRITE_COST;
 	struct ahead *w = NULL;
 	struct call *c;
 	int error = f->error;
@@ -563,21 +602,25 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 		return;
 	}
 	tree_changed(fuse_req_userdata(req), f->inode);
-	if (f->number && !f->is_short && !f->syncs && remote_may_write_ahead(f->remote, size)) {
+	if (f->number && !f->syncs && is_reserved(f, m.at + size) && remote_may_write_ahead(f->remote, cost)) {
 		w = malloc(sizeof(*w));
 		if (!w)
-			remote_written(f->remote, size);
+			remote_written(f->remote, cost);
 	}
 	if (!w) {
 		c = file_call(req, fi);
-		if (c)
-			call_ask(c, &m, written);
+		if (!c)
+			return;
+		c->at = m.at;
+		call_ask(c, &m, written);
 		return;
 	}
-	*w = (struct ahead){.file = f, .remote = f->remote, .size = size, .thread = fuse_req_ctx(req)->pid};
+	*w = (struct ahead){
+	    .file = f, .remote = f->remote, .cost = cost, .end = m.at + size, .thread = fuse_req_ctx(req)->pid};
+	m.flags |= FILES_ANSWERED;
 	error = remote_ask(f->remote, &m, written_ahead, w);
 	if (error) {
-		remote_written(f->remote, size);
+		remote_written(f->remote, cost);
 		free(w);
 		(void)fuse_reply_err(req, error);
 		return;
@@ -618,7 +661,8 @@ static void flush_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi
 	int error;
 
 	note_use(f);
-	if (!f->writes && !f->error && !f->inode->locked) {
+	locking_forget_owner(f, fi->lock_owner);
+	if (errand_of(req) || (!f->writes && !f->error && !f->inode->locked)) {
 		(void)fuse_reply_err(req, 0);
 		return;
 	}
@@ -704,7 +748,7 @@ void data_ops(struct fuse_lowlevel_ops *ops)
 	ops->ioctl = control_file;
 	ops->write = write_file;
 	ops->flush = flush_file;
-	ops->release = data_release;
+	ops->release = release_file;
 	ops->fsync = data_sync;
 	ops->fallocate = allocate;
 	ops->lseek = seek;

@@ -18,6 +18,7 @@ struct errand {
 	int (*work)(struct errand *e); /* runs in the thread */
 	void (*done)(struct errand *e, int result); /* runs in the loop, and may free the errand */
 	void *arg;
+	const struct inode *opens_only; /* the one directory that it means to open; nullptr: any */
 	struct tree *tree;
 	_Atomic pid_t thread;
 	int result;

@@ -28,17 +28,19 @@ enum files_what {
 		       small file that may be kept */
 	FILES_CLOSE, /* nothing is answered */
 	FILES_READ, /* size bytes from at; fewer: the end. flags: FILES_KEEP_AGAIN */
-	FILES_WRITE, /* data to at; flags: enum files_place */
+	FILES_WRITE, /* data to at; flags: FILES_AT_END, FILES_ANSWERED */
+	FILES_PAUSE, /* the caller counts on no earlier FILES_RESERVED any more; nothing is answered */
 	FILES_SYNC, /* flags 1: as fdatasync(2) */
 	FILES_LIST, /* entries behind at of the directory that is open as `file`, or is to be; value 1: there are no
-		       more */
+		       more. flags: FILES_TRY_LOCK */
 	FILES_SPACE, /* data: struct statvfs as eleven u64 */
 	FILES_MAY, /* mode: access(2). size: a files_identity(), whose writes and close are done first */
 	FILES_GET, /* data: the extended attribute `other`; -ERANGE above 64 KiB */
 	FILES_GET_ALL, /* data: the names of all, each with its NUL */
 	FILES_SET, /* other: data; flags: setxattr(2) */
 	FILES_UNSET, /* other */
-	FILES_LOCK, /* mode: F_RDLCK, F_WRLCK or F_UNLCK from at on, size bytes (0: all), for owner; -EAGAIN: not now */
+	FILES_LOCK, /* mode: F_RDLCK, F_WRLCK or F_UNLCK from at on, size bytes (0: all), for owner; -EAGAIN: not now.
+		       value 1: owner has locks on the file now */
 	FILES_LOCK_TEST, /* the same; data: type, start, length and process of what is in the way, as four u64 */
 	FILES_UNLOCK, /* owner has closed the file: all of his locks. flags: FILES_BAR_OPENS; value 1: that is done */
 	FILES_LOCK_ALL, /* flags: flock(2) */
@@ -51,16 +53,20 @@ enum files_what {
 };
 
 enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8, FILES_ATIME = 16, FILES_MTIME = 32 };
-enum files_place { FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPEND */
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */
 
+#define FILES_TO_EXECUTE 040 /* __FMODE_EXEC, which FUSE leaves among the flags of open(2) */
 #define FILES_KEEP_AGAIN 1 /* the caller has dropped the content, and would keep it again: FILES_KEPT */
+#define FILES_AT_END 1 /* fcntl(2) can change O_APPEND */
+#define FILES_ANSWERED 2 /* the program has been told of success, under FILES_RESERVED */
+#define FILES_TRY_LOCK 1 /* flock(2) the directory that is opened: FILES_LOCKED */
 #define FILES_BAR_OPENS 1 /* others wait in open(2) until FILES_CLOSE or FILES_DROPPED */
 
 /* FILES_ANSWER.kept, after opening, reading and writing */
 #define FILES_KEPT 1 /* the content may be kept until FILES_WANTED */
 #define FILES_SETTLED 2 /* a later change will have another ctime */
-#define FILES_SHORT 4 /* room is short: a write may fail */
+#define FILES_RESERVED 4 /* FILES_AHEAD more bytes will fit, behind this write or the end of the file */
+#define FILES_LOCKED 8 /* no other process has the lock of the directory, or can get it */
 #define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
 #define FILES_BARRED 32 /* one that others use: it must not be locked */
 
@@ -68,7 +74,6 @@ enum files_place { FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPE
  */
 #define FILES_VERBATIM ".."
 
-#define FILES_ROOM (256U << 20) /* below that it is; 64 times what may be on the way */
 #define FILES_AHEAD (4U << 20) /* bytes that are written before the answer has come */
 #define FILES_DATA_MAX (1U << 20) /* of one message */
 #define FILES_SMALL (64U << 10) /* comes with the answer to FILES_OPEN */
@@ -76,10 +81,12 @@ enum files_place { FILES_IN_PLACE, FILES_AT_END }; /* fcntl(2) can change O_APPE
 #define FILES_XATTR_MAX 65536
 #define FILES_SILENT_NS \
 	(7 * NSEC_PER_SEC) /* then the caller drops what it keeps, before the executor ends its leases */
-/* Beyond the patience, as the last ping may be three seconds older than the outage. The executor gives up first, so
- * that it carries out nothing of which a program has been told that it failed. */
-#define FILES_EXECUTOR_MORE_NS (4 * NSEC_PER_SEC)
-#define FILES_CALLER_MORE_NS (8 * NSEC_PER_SEC)
+/* Beyond the patience, as the last ping may be three seconds older than the outage. The holders of locks are killed
+ * before the executor can give their locks up. It gives up before the caller does, so that it carries out nothing of
+ * which a program has been told that it failed. */
+#define FILES_HOLDERS_MORE_NS (3 * NSEC_PER_SEC)
+#define FILES_EXECUTOR_MORE_NS (9 * NSEC_PER_SEC)
+#define FILES_CALLER_MORE_NS (13 * NSEC_PER_SEC)
 
 static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
 {

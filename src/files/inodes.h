@@ -48,6 +48,7 @@ struct inode {
 	bool lent_anew; /* with another size, which the kernel takes only when who has asked runs again */
 	pid_t refused; /* the thread that has last got ESTALE from opening it */
 	bool locked; /* somebody here has had a lock on it */
+	struct dir_lock *dir_lock; /* or NULL */
 	struct file *files; /* through which it is open */
 };
 

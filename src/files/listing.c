@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include "dir_lock.h"
 #include "files.h"
 #include "tree.h"
 
@@ -33,6 +34,10 @@ static void dir_opened(void *arg, const struct wire_files_answer *a)
 	}
 	file_opened(f, c->inode);
 	c->fi.fh = (uintptr_t)f;
+	if (dir_lock_may_follow(c->fi.flags)) {
+		dir_lock_join(c, a->kept & FILES_LOCKED);
+		return;
+	}
 	if (fuse_reply_open(c->req, &c->fi) == -ENOENT)
 		file_close(t, f);
 	call_free(c);
@@ -48,7 +53,7 @@ void listing_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (!c)
 		return;
-	m.flags = 0;
+	m.flags = dir_lock_may_follow(fi->flags) ? FILES_TRY_LOCK : 0;
 	m.owner = inode_identity(c->inode);
 	/* The caller does not see the mount on it, and could not tell that it leaves its file system. */
 	error = c->inode->mount_point ? EXDEV : inode_path(c->inode, NULL, path);

@@ -2,6 +2,7 @@
 /* Locks on other nodes' files. That node never waits for one (locks.h), so who waits has it asked again. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include "../base/clock.h"
@@ -10,6 +11,31 @@
 
 #define LOCK_AGAIN_NS (5 * NSEC_PER_MSEC) /* for who waits for a lock; then ever later */
 #define LOCK_AGAIN_MOST_NS (200 * NSEC_PER_MSEC)
+
+struct lock_owner {
+	struct lock_owner *next;
+	uint64_t id;
+};
+
+void locking_forget_owner(const struct file *f, uint64_t owner)
+{
+	for (struct file *other = f->inode->files; other; other = other->next) {
+		struct lock_owner **p = &other->owners, *found;
+
+		while (*p && (*p)->id != owner)
+			p = &(*p)->next;
+		found = other->remote == f->remote ? *p : NULL;
+		if (found)
+			*p = found->next;
+		free(found);
+	}
+}
+
+void locking_forget_file(struct file *f)
+{
+	for (struct lock_owner *o; (o = f->owners); free(o))
+		f->owners = o->next;
+}
 
 static void lock_told(void *arg, const struct wire_files_answer *a);
 
@@ -59,10 +85,28 @@ static void catch_up(struct call *c, const struct wire_files_answer *a)
 		tree_doubt(c->tree, c->inode);
 }
 
+/* Notes what is held now, for holders.h. A flock that cannot be converted is lost. */
+static void note_locks(const struct call *c, const struct wire_files_answer *a)
+{
+	struct lock_owner *o;
+
+	if (c->lock.what == FILES_LOCK_ALL && (!a->error || a->error == -EAGAIN))
+		c->file->flocked = !a->error && !unlocks(&c->lock);
+	if (c->lock.what != FILES_LOCK || a->error)
+		return;
+	locking_forget_owner(c->file, c->lock.owner);
+	o = a->value ? malloc(sizeof(*o)) : NULL;
+	if (o) {
+		*o = (struct lock_owner){c->file->owners, c->lock.owner};
+		c->file->owners = o;
+	}
+}
+
 static void lock_told(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
+	note_locks(c, a);
 	if (a->error != -EAGAIN || !c->size) {
 		fuse_req_interrupt_func(c->req, NULL, NULL);
 		if (!a->error && !unlocks(&c->lock))

@@ -64,16 +64,28 @@ static int open_own(struct locker *k, const struct locker *others)
 
 /* The kernel lists them in fdinfo: "lock: 1: OFDLCK ADVISORY READ -1 DEVICE:INODE FIRST LAST", where LAST may be EOF.
  */
+static int list_locks(int fd, char **ret)
+{
+	char path[40];
+	size_t len;
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
+	return file_read_all(path, FDINFO_MAX, ret, &len);
+}
+
+bool locks_remain(int fd)
+{
+	_cleanup_free_ char *text = NULL;
+
+	return list_locks(fd, &text) < 0 || strstr(text, "OFDLCK");
+}
+
 static int copy_read_locks(int from, int to)
 {
 	_cleanup_free_ char *text = NULL;
 	long long first, last;
-	char path[40];
-	size_t len;
-	int r;
+	int r = list_locks(from, &text);
 
-	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", from);
-	r = file_read_all(path, FDINFO_MAX, &text, &len);
 	for (const char *p = text; r == 0 && (p = strstr(p, "OFDLCK")); p++) {
 		int n = sscanf(p, "OFDLCK ADVISORY READ %*s %*s %lld %lld", &first, &last);
 		struct flock l = {

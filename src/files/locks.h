@@ -13,6 +13,7 @@ struct locker; /* a list of them; NULL is the empty one */
 
 /* The descriptor for F_OFD_SETLK by which owner locks the file that is open as fd. It stays the list's. -errno */
 int locks_of(struct locker **list, uint64_t owner, int fd);
+bool locks_remain(int fd); /* on a descriptor of locks_of(); in doubt they do */
 void locks_end_owner(struct locker **list, uint64_t owner, int fd); /* he has closed a descriptor of that file */
 void locks_end_file(struct locker **list, int fd); /* fd is about to be closed: the locks of the open file itself */
 

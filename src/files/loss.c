@@ -54,8 +54,8 @@ static void describe(const struct file *f, char *ret, size_t cap)
 	if (inode_path(f->inode, NULL, path))
 		(void)snprintf(path, sizeof(path), "a removed file");
 	n = strlen(path);
-	(void)snprintf(ret, cap, "%s%.*s on %s is lost: %s", n > PATH_SHOWN ? "..." : "", PATH_SHOWN,
-		       path + (n > PATH_SHOWN ? n - PATH_SHOWN : 0), f->inode->node, strerror(f->error));
+	(void)snprintf(ret, cap, "%s%.*s on %s", n > PATH_SHOWN ? "..." : "", PATH_SHOWN,
+		       path + (n > PATH_SHOWN ? n - PATH_SHOWN : 0), f->inode->node);
 	text_defuse(ret);
 }
 
@@ -65,7 +65,35 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 
 	if (!reply)
 		log_some(LOG_WARN_, "godwitd cannot be told of lost writes: %s", e->text);
-	call_fail(c, (int)c->flags);
+	if (c)
+		call_fail(c, (int)c->flags);
+}
+
+/* c, which may be NULL, fails when the daemon knows. */
+static void tell(struct tree *t, struct call *c, uid_t uid, pid_t pid, char *name, struct err *loss)
+{
+	struct err e = {0};
+
+	log_some(LOG_WARN_, "%s", loss->text);
+	leave_notes(t->run, pid, loss);
+	if (!ask_daemon(t->loop, t->run, 0, "WritesLost",
+			json_pack("{s:i, s:I, s:I, s:I, s:o, s:o}", "pid", pid, "parent",
+				  (json_int_t)status_of(pid, "PPid"), "session", (json_int_t)status_of(pid, "NSsid"),
+				  "uid", (json_int_t)uid, "command", json_string(text_repair(name)), "why",
+				  json_string(text_repair(loss->text))),
+			ASK_SECONDS, told, c, &e))
+		told(c, NULL, &e);
+}
+
+void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid)
+{
+	char name[64], what[300];
+	struct err loss = {0};
+
+	name_of(pid, name, sizeof(name));
+	describe(f, what, sizeof(what));
+	(void)err_set(&loss, -ENOLCK, "%s (process %d) is killed, because it has lost its lock on %s", name, pid, what);
+	tell(t, NULL, f->remote->uid, pid, name, &loss);
 }
 
 void loss_tell(struct call *c)
@@ -73,7 +101,7 @@ void loss_tell(struct call *c)
 	struct file *f = c->file;
 	pid_t pid = (pid_t)status_of(f->writer, "Tgid");
 	char name[64], what[300];
-	struct err loss = {0}, e = {0};
+	struct err loss = {0};
 
 	if (f->loss_told) {
 		call_fail(c, f->error);
@@ -85,14 +113,7 @@ void loss_tell(struct call *c)
 		pid = (pid_t)status_of(fuse_req_ctx(c->req)->pid, "Tgid");
 	name_of(pid, name, sizeof(name));
 	describe(f, what, sizeof(what));
-	(void)err_set(&loss, -f->error, "some of what %s (process %d) wrote to %s", name, pid, what);
-	log_some(LOG_WARN_, "%s", loss.text);
-	leave_notes(c->tree->run, pid, &loss);
-	if (!ask_daemon(c->tree->loop, c->tree->run, 0, "WritesLost",
-			json_pack("{s:i, s:I, s:I, s:I, s:o, s:o}", "pid", pid, "parent",
-				  (json_int_t)status_of(pid, "PPid"), "session", (json_int_t)status_of(pid, "NSsid"),
-				  "uid", (json_int_t)f->remote->uid, "command", json_string(text_repair(name)), "why",
-				  json_string(text_repair(loss.text))),
-			ASK_SECONDS, told, c, &e))
-		told(c, NULL, &e);
+	(void)err_set(&loss, -f->error, "some of what %s (process %d) wrote to %s is lost: %s", name, pid, what,
+		      strerror(f->error));
+	tell(c->tree, c, f->remote->uid, pid, name, &loss);
 }

@@ -9,9 +9,15 @@
 #ifndef GODWIT_FILES_LOSS_H
 #define GODWIT_FILES_LOSS_H
 
+#include <sys/types.h>
+
 struct call;
+struct file;
+struct tree;
 
 /* For the FLUSH of a file with such an error: tells of it, once, and then fails the call with it. */
 void loss_tell(struct call *c);
+/* Tells in the same ways of a process that is about to be killed, as its lock by that file has ended. */
+void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid);
 
 #endif

@@ -84,6 +84,7 @@ void remote_lost(struct remote *r, int error, const char *why)
 	loop_remove(take_ptr(r->soon));
 	buf_release(&r->unhurried);
 	buf_release(&r->held);
+	r->all->locks_end(r->all->arg, r);
 	for (uint32_t i = 0; i < r->cap_calls; i++) {
 		if (!r->calls[i].fn)
 			continue;
@@ -273,6 +274,8 @@ static void look_at_silence(struct remote *r, uint64_t now)
 {
 	if (now <= r->heard_ns + FILES_SILENT_NS || sock_has_input(link_fd(r->link)))
 		return;
+	if (now > r->heard_ns + r->patience_ns + FILES_HOLDERS_MORE_NS)
+		r->all->locks_end(r->all->arg, r);
 	if (now > r->heard_ns + r->patience_ns + FILES_CALLER_MORE_NS) {
 		give_up(r);
 	} else if (r->state == REMOTE_OPEN) {

@@ -28,6 +28,7 @@ struct remotes {
 	struct remote *list;
 	/* Its content may be kept no longer. asked: by FILES_WANTED; else the link is silent or lost. */
 	void (*wanted)(void *arg, void *file, bool asked);
+	void (*locks_end)(void *arg, struct remote *r); /* they have ended, or are about to */
 	void *arg;
 };
 
@@ -61,6 +62,7 @@ struct remote {
 	struct buf unhurried; /* questions that go with the next one, or soon */
 	uint64_t ahead; /* bytes whose writing was said to be done, and is not yet */
 	uint64_t ahead_ns; /* when that last made progress, or could not */
+	uint64_t short_ns; /* when space was last found to be short: what was reserved before counts no more */
 	struct remote_call *calls; /* by id - 1 */
 	uint32_t n_calls, cap_calls, free_call;
 	void **files; /* what the caller knows an open file by, by its number */

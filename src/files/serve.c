@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -45,6 +46,7 @@ static const struct question {
     [FILES_CLOSE] = {serve_close, OPEN | UNAWAITED},
     [FILES_READ] = {serve_read, OPEN},
     [FILES_WRITE] = {serve_write, OPEN | UNAWAITED},
+    [FILES_PAUSE] = {serve_pause, OPEN},
     [FILES_SYNC] = {serve_sync, OPEN | SLOW},
     [FILES_LIST] = {serve_list, .names = ITSELF},
     [FILES_SPACE] = {serve_space},
@@ -245,9 +247,7 @@ static void note_outcome(struct serve *s, const struct job *j)
 	if (j->opens && f->fd >= 0)
 		serving_opened(s, f);
 	if (j->kept & FILES_KEPT)
-		serving_leased(s, f);
-	else if (j->m.what == FILES_READ && !(j->m.flags & FILES_KEEP_AGAIN)) /* else the lease is of no use */
-		f->read_ns = clock_mono_ns();
+		f->lease = LEASE_HELD;
 	f->jobs--;
 	serving_loose(s, f);
 }
@@ -444,6 +444,7 @@ int serve_new(struct serve **ret, const struct serve_link *link)
 		free(s);
 		return -EMFILE;
 	}
+	(void)signal(SIGXFSZ, SIG_IGN); /* The write fails with EFBIG instead. */
 	serving_find_trees(link->run);
 	*ret = s;
 	return 0;

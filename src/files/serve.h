@@ -33,7 +33,6 @@ int serve_ask(struct serve *s, const struct wire_files_ask *m) _must_check_;
 
 /* serve_leases.c */
 void serve_wanted(struct serve *s); /* SIGIO: somebody wants to write to a file that may be kept */
-void serve_end_unread_leases(struct serve *s); /* from now on; for a caller that knows FILES_KEEP_AGAIN */
 void serve_end_leases(struct serve *s); /* the caller is silent, and so has stopped believing what it keeps */
 
 #endif

@@ -12,21 +12,18 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/leases.h"
 #include "locks.h"
+#include "reserve.h"
+#include "running.h"
 #include "wal.h"
 
 #define ANSWER_MORE 64 /* bytes of an answer besides its data */
 #define SETTLED_NS (20 * NSEC_PER_MSEC) /* times of files were that coarse before Linux 6.13 */
+#define RESERVE_AFTER 8 /* A reserve pays after so many writes without a pause. */
+#define RESERVE_AGAIN 256 /* If there was none to be had, it is tried for again after so many. */
 
 /* ---- open files ------------------------------------------------------------------------------------------------- */
-
-/* Is there so little room that a write may fail? Then the caller waits for each. */
-static uint8_t is_short(int fd)
-{
-	struct statfs fs;
-
-	return fstatfs(fd, &fs) < 0 || (uint64_t)fs.f_bavail * (uint64_t)fs.f_bsize < FILES_ROOM ? FILES_SHORT : 0;
-}
 
 /* Will any change give it other times? On tmpfs a write into a mapped page that was read first does not. */
 static bool is_settled(int fd, const struct wire_file_entry *e)
@@ -60,18 +57,23 @@ int serve_open(struct scratch *s, struct asked *q)
 	r = serving_add_entry(s, q, NULL);
 	if (r == 0 && !S_ISREG(e->mode))
 		r = -ENXIO;
+	if (r == 0 && q->m->flags & FILES_TO_EXECUTE)
+		r = running_begin(fd);
 	if (r < 0) {
-		(void)close(take_fd(&f->fd));
+		lease_close(take_fd(&f->fd));
 		return r;
 	}
+	f->running = r;
 	f->identity = files_identity(e->dev, e->ino);
 	if ((flags & O_ACCMODE) == O_RDWR && wal_is_index(q->path)) {
 		f->claim = wal_claim(fd);
-		q->a->kept = is_short(fd) | (f->claim ? FILES_CLAIMED : FILES_BARRED);
+		q->a->kept = f->claim ? FILES_CLAIMED : FILES_BARRED;
 		return 0;
 	}
 	if (!kept) {
-		q->a->kept = (flags & O_ACCMODE) == O_RDONLY ? 0 : is_short(fd);
+		q->a->kept = (flags & O_ACCMODE) != O_RDONLY && reserve_covers(&f->reserve, fd, 0, false)
+				 ? FILES_RESERVED
+				 : 0;
 		return 0;
 	}
 	q->a->kept = FILES_KEPT | (is_settled(fd, e) ? FILES_SETTLED : 0);
@@ -85,10 +87,10 @@ int serve_close(struct scratch *s, struct asked *q)
 {
 	locks_end_file(&q->f->lane->lockers, q->f->fd);
 	wal_release(q->f->claim);
-	if (q->f->secret[0]) { /* an agent may have it open still */
-		(void)fcntl(q->f->fd, F_SETLEASE, F_UNLCK);
-		(void)flock(q->f->fd, LOCK_UN);
-	}
+	running_end(q->f->running);
+	(void)reserve_leave(&q->f->reserve, false);
+	(void)flock(q->f->fd, LOCK_UN); /* An agent, or a child of running.h, may have it open still. */
+	lease_drop(q->f->fd);
 	if (q->f->dir)
 		(void)closedir(q->f->dir);
 	else
@@ -118,9 +120,9 @@ int serve_read(struct scratch *s, struct asked *q)
 	return SILENT;
 }
 
-static int set_place(struct opened *f, enum files_place place)
+static int set_place(struct opened *f, bool at_end)
 {
-	if (f->appends == (place == FILES_AT_END))
+	if (f->appends == at_end)
 		return 0;
 	if (fcntl(f->fd, F_SETFL, fcntl(f->fd, F_GETFL) ^ O_APPEND) < 0)
 		return -errno;
@@ -128,29 +130,47 @@ static int set_place(struct opened *f, enum files_place place)
 	return 0;
 }
 
+/* Returns true if space was freed for a write that has failed with errno. One that is waited for must not use up what
+ * has been promised to other files. */
+static bool free_space(const struct asked *q)
+{
+	int error = errno;
+	bool freed = (error == ENOSPC || error == EDQUOT) &&
+		     (q->m->flags & FILES_ANSWERED ? reserve_spend(q->f->reserve, q->m->data.len)
+						   : reserve_leave(&q->f->reserve, true));
+
+	errno = error;
+	return freed;
+}
+
 int serve_write(struct scratch *s, struct asked *q)
 {
 	const struct wire_bytes *d = &q->m->data;
+	struct opened *f = q->f;
 	size_t done = 0;
-	int r = set_place(q->f, q->m->flags);
+	int r = set_place(f, q->m->flags & FILES_AT_END);
 
-	if (r < 0)
-		return r;
-	q->a->kept = is_short(q->f->fd);
+	while (r == 0 && done < d->len) {
+		ssize_t n = pwrite(f->fd, d->data + done, d->len - done, (off_t)(q->m->at + done));
 
-	while (done < d->len) {
-		ssize_t n = pwrite(q->f->fd, d->data + done, d->len - done, (off_t)(q->m->at + done));
-
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n <= 0) {
-			q->a->value = done;
-			return done ? 0 : n < 0 ? -errno : -EIO;
-		}
-		done += (size_t)n;
+		if (n > 0)
+			done += (size_t)n;
+		else if (n == 0 || (errno != EINTR && !free_space(q)))
+			r = n ? -errno : -EIO;
 	}
 	q->a->value = done;
-	return 0;
+	if (r == 0 && reserve_covers(&f->reserve, f->fd, q->m->at + done, ++f->writes % RESERVE_AGAIN == RESERVE_AFTER))
+		q->a->kept = FILES_RESERVED;
+	else if (!(q->m->flags & FILES_ANSWERED))
+		(void)reserve_leave(&f->reserve, true);
+	return done && !(q->m->flags & FILES_ANSWERED) ? 0 : r;
+}
+
+int serve_pause(struct scratch *s, struct asked *q)
+{
+	(void)reserve_leave(&q->f->reserve, true);
+	q->f->writes = 0;
+	return SILENT;
 }
 
 int serve_allocate(struct scratch *s, struct asked *q)
@@ -207,7 +227,10 @@ int serve_lock(struct scratch *s, struct asked *q)
 	struct flock l = lock_of(q);
 	int fd = locks_of(&q->f->lane->lockers, q->m->owner, q->f->fd);
 
-	return fd < 0 ? fd : fcntl(fd, F_OFD_SETLK, &l) < 0 ? -errno : granted(s, q);
+	if (fd < 0 || fcntl(fd, F_OFD_SETLK, &l) < 0)
+		return fd < 0 ? fd : -errno;
+	q->a->value = l.l_type != F_UNLCK || ((l.l_start || l.l_len) && locks_remain(fd));
+	return granted(s, q);
 }
 
 int serve_lock_test(struct scratch *s, struct asked *q)
@@ -229,7 +252,7 @@ int serve_lock_test(struct scratch *s, struct asked *q)
 int serve_unlock(struct scratch *s, struct asked *q)
 {
 	locks_end_owner(&q->f->lane->lockers, q->m->owner, q->f->fd);
-	q->a->value = q->m->flags & FILES_BAR_OPENS && fcntl(q->f->fd, F_SETLEASE, F_WRLCK) == 0;
+	q->a->value = q->m->flags & FILES_BAR_OPENS && lease_bar_opens(q->f->fd) == 0;
 	if (q->a->value)
 		q->f->bars_opens = true;
 	return 0;

@@ -1,31 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The leases under which the other node keeps the content of files, and the tickets by which a guest reads them.
- *
- * A lease refuses a writer that does not wait, as truncate(1). So it ends when the file has not been asked for in a
- * while. A program may be reading it from its own node's cache all the same. Then it is soon asked for again, and the
- * next lease lasts twice as long.
  */
 #include "serving.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/epoll.h>
-#include <sys/param.h>
 #include <sys/random.h>
 #include <unistd.h>
 #include "../base/file.h"
+#include "../base/leases.h"
 #include "../base/sock.h"
 #include "../wire/ticket.h"
 
-#define TERM_NS NSEC_PER_SEC
-#define TERM_MOST_NS (64 * NSEC_PER_SEC)
-#define LOOK_NS (200 * NSEC_PER_MSEC)
-
-/* Without an owner, the kernel would take the thread's id for that of a process, and send no signal. */
 bool serving_lease(int fd)
 {
-	return file_leases_tell_all(fd) && fcntl(fd, F_SETOWN, getpid()) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) == 0;
+	return file_leases_tell_all(fd) && lease_take(fd) == 0;
 }
 
 static void want(struct serve *s, uint32_t number)
@@ -44,51 +34,14 @@ static bool is_held(const struct opened *f)
 void serve_wanted(struct serve *s)
 {
 	for (uint32_t i = 1; i < s->cap; i++)
-		if (is_held(s->files[i]) && fcntl(s->files[i]->fd, F_GETLEASE) != F_RDLCK)
+		if (is_held(s->files[i]) && lease_is_broken(s->files[i]->fd))
 			want(s, i);
-}
-
-/* Nobody here sees when a guest reads by its ticket. */
-static void look_for_unread(void *arg)
-{
-	struct serve *s = arg;
-	uint64_t now = clock_mono_ns();
-	bool any = false;
-
-	for (uint32_t i = 1; i < s->cap; i++) {
-		const struct opened *f = s->files[i];
-
-		if (!is_held(f) || f->secret[0])
-			continue;
-		if (now > f->read_ns + f->term_ns)
-			want(s, i);
-		else
-			any = true;
-	}
-	s->unread = any ? loop_add_timer(s->link.loop, now + LOOK_NS, look_for_unread, s) : NULL;
-}
-
-void serve_end_unread_leases(struct serve *s)
-{
-	s->ends_unread = true;
-}
-
-void serving_leased(struct serve *s, struct opened *f)
-{
-	uint64_t now = clock_mono_ns();
-	bool soon = f->term_ns && now < f->read_ns + f->term_ns + TERM_NS;
-
-	f->lease = LEASE_HELD;
-	f->term_ns = soon ? MIN(2 * f->term_ns, TERM_MOST_NS) : TERM_NS;
-	f->read_ns = now;
-	if (s->ends_unread && !s->unread)
-		s->unread = loop_add_timer(s->link.loop, now + TERM_NS, look_for_unread, s);
 }
 
 int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
 {
 	if (atomic_exchange(&f->bars_opens, false) || f->lease != LEASE_NONE)
-		(void)fcntl(f->fd, F_SETLEASE, F_UNLCK);
+		lease_drop(f->fd);
 	f->lease = LEASE_NONE;
 	return SILENT;
 }
@@ -102,7 +55,7 @@ void serve_end_leases(struct serve *s)
 			want(s, i);
 		/* It stays wanted until the caller has answered. */
 		if (f && (atomic_exchange(&f->bars_opens, false) || f->lease == LEASE_WANTED))
-			(void)fcntl(f->fd, F_SETLEASE, F_UNLCK);
+			lease_drop(f->fd);
 	}
 }
 

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -309,6 +310,8 @@ static int open_dir(struct asked *q)
 	f->fd = take_fd(&fd);
 	f->identity = files_identity(e.dev, e.ino);
 	f->hidden = serving_is_tree(e.dev);
+	if (q->m->flags & FILES_TRY_LOCK && (flock(f->fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK))
+		q->a->kept = FILES_LOCKED;
 	q->f = f;
 	return 0;
 }

@@ -41,6 +41,9 @@ struct opened {
 	bool hidden; /* a directory that is listed as empty */
 	bool appends;
 	struct wal_claim *claim;
+	struct reserve *reserve;
+	unsigned writes;
+	pid_t running; /* running.h; 0: none */
 
 	atomic_bool bars_opens; /* FILES_BAR_OPENS */
 
@@ -50,7 +53,6 @@ struct opened {
 	bool open; /* fd stays as it is while the file has its number */
 	bool closed; /* it has lost its number */
 	enum lease lease; /* the other node may keep its content */
-	uint64_t read_ns, term_ns; /* when it was last asked for; so long after that the lease ends */
 	uint64_t secret[2]; /* of its ticket; zeros: it has none */
 };
 
@@ -63,9 +65,8 @@ struct serve {
 	struct job *first, *last; /* to be begun */
 	struct job *later, *last_later; /* to be asked again */
 	struct job *slow; /* have been begun, and have not been finished */
-	struct loop_watch *again, *unread;
+	struct loop_watch *again;
 	uint64_t again_ns;
-	bool ends_unread; /* serve_end_unread_leases() */
 	uint64_t tickets; /* names the socket for them; 0: there is none yet */
 	int done[2]; /* pipe: jobs whose thread has lost the lead */
 };
@@ -103,8 +104,8 @@ mode_t serving_take_umask(const struct asked *q); /* the caller's becomes ours; 
 int serving_give_data(const struct scratch *s, struct asked *q, ssize_t n); /* so many bytes of s->data, or errno */
 
 /* serve_files.c */
-serve_fn serve_open, serve_close, serve_read, serve_write, serve_allocate, serve_seek, serve_copy, serve_sync,
-    serve_lock, serve_lock_test, serve_unlock, serve_lock_all;
+serve_fn serve_open, serve_close, serve_read, serve_write, serve_pause, serve_allocate, serve_seek, serve_copy,
+    serve_sync, serve_lock, serve_lock_test, serve_unlock, serve_lock_all;
 
 /* serve_numbers.c */
 struct opened *serving_file_at(const struct serve *s, uint32_t number); /* NULL: none has that number */
@@ -115,7 +116,6 @@ void serving_loose(struct serve *s, struct opened *f); /* frees it if nothing ne
 
 /* serve_leases.c; only the first is for a question's function */
 bool serving_lease(int fd); /* takes one, if that tells of every change */
-void serving_leased(struct serve *s, struct opened *f); /* the answer that says so is on its way */
 int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
 int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
 

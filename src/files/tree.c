@@ -5,14 +5,23 @@
 #include <errno.h>
 #include <string.h>
 #include "../base/log.h"
+#include "dir_lock.h"
 #include "files.h"
+#include "holders.h"
 
+constexpr uint64_t CLOSE_NS = 5 * NSEC_PER_SEC; /* to find the holders of locks at our end */
 constexpr int REQUESTS_MAX = 4096; /* of one connection, for tree_read_requests() */
 
 static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+	const struct errand *own = errand_of(req);
+
 	if (ino == FUSE_ROOT_ID)
 		root_open(req, fi);
+	else if (own && own->opens_only && own->opens_only != tree_inode(ino))
+		(void)fuse_reply_err(req, ENOENT);
+	else if (own) /* It only locks the local inode. */
+		(void)fuse_reply_open(req, fi);
 	else
 		listing_open(req, ino, fi);
 }
@@ -35,10 +44,13 @@ static void sync_dir(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_
 
 static void release_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	if (ino == FUSE_ROOT_ID)
-		(void)fuse_reply_err(req, 0);
-	else
-		data_release(req, ino, fi);
+	struct file *f = file_of(fi);
+
+	if (f && f->may_lock_dir)
+		dir_lock_leave(fuse_req_userdata(req), f);
+	else if (f)
+		file_close(fuse_req_userdata(req), f);
+	(void)fuse_reply_err(req, 0);
 }
 
 static void init(void *arg, struct fuse_conn_info *conn)
@@ -95,11 +107,12 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 {
 	int r;
 
-	*t = (struct tree){.loop = loop,
-			   .run = run,
-			   .dir = dir,
-			   .told = told_new(),
-			   .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .arg = t}};
+	*t = (struct tree){
+	    .loop = loop,
+	    .run = run,
+	    .dir = dir,
+	    .told = told_new(),
+	    .remotes = {.loop = loop, .run = run, .wanted = data_wanted, .locks_end = holders_kill, .arg = t}};
 	if (!t->told)
 		return err_set(e, -ENOMEM, "out of memory");
 	r = errands_open(t) ?: submounts_open(t);
@@ -115,6 +128,12 @@ int tree_open(struct tree *t, struct loop *loop, const char *run, const char *di
 
 void tree_close(struct tree *t)
 {
+	uint64_t deadline = clock_mono_ns() + CLOSE_NS;
+
+	for (struct remote *r = t->remotes.list; r; r = r->next)
+		holders_kill(t, r);
+	while (t->errands.list && clock_mono_ns() < deadline && loop_once(t->loop, 100) >= 0)
+		;
 	closes_end(t);
 	mount_close(&t->mount);
 	submounts_close(t);

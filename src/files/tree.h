@@ -63,12 +63,19 @@ struct file {
 	bool wanted; /* FILES_WANTED is yet to be answered */
 	bool cached; /* the kernel keeps what it reads through this file, until it is told otherwise */
 	bool barred; /* FILES_BARRED */
-	bool syncs, is_short; /* a write is answered when it is done */
+	bool syncs; /* a write is answered when it is done */
+	uint64_t reserved_ns, reserved_to; /* when FILES_RESERVED last came, or 0; and up to which offset that holds */
+	uint64_t paused_ns; /* when FILES_PAUSE was last sent */
+	struct loop_watch *pause;
 	unsigned writes; /* that have been answered, and are not done yet */
 	int error; /* of a write that had been answered */
 	pid_t writer; /* the thread that has made it */
 	bool loss_told; /* of that error: loss.h */
 	pid_t flocker; /* the thread that has asked for its flock last; 0: none */
+	bool flocked; /* it has that lock */
+	struct lock_owner *owners; /* who have record locks by it */
+	bool may_lock_dir; /* dir_lock.h */
+	bool lock_is_lost; /* holders.h */
 	struct closes_bar *bar; /* or NULL */
 	bool awaited; /* its close: closes.h */
 	struct buf content; /* of a small file that is kept; of a directory: entries */
@@ -136,7 +143,6 @@ void tree_changed_name(struct tree *t);
 
 /* data.c: what is done with open files */
 void data_ops(struct fuse_lowlevel_ops *ops);
-void data_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void data_sync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi);
 void data_wanted(void *arg, void *file, bool asked); /* for struct remotes */
 struct file *file_new(struct remote *r); /* NULL: out of memory */
@@ -157,6 +163,8 @@ void listing_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct
 
 /* locking.c */
 void locking_ops(struct fuse_lowlevel_ops *ops);
+void locking_forget_owner(const struct file *f, uint64_t owner); /* its record locks on that inode have ended */
+void locking_forget_file(struct file *f);
 
 /* tree.c */
 int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;

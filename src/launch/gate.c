@@ -60,6 +60,7 @@ struct lease {
 	int path; /* O_PATH, which keeps no lock and counts as no reader */
 	struct inode inode;
 	bool wanted;
+	bool bars; /* GATE_BAR */
 };
 
 struct opener {
@@ -145,7 +146,7 @@ static int change_mark(unsigned how, int path)
 	return fanotify_mark(gate.group, how, FAN_OPEN_PERM, AT_FDCWD, link);
 }
 
-static int add_lease(struct holder *h, int number)
+static int add_lease(struct holder *h, int number, bool bars)
 {
 	_cleanup_free_ struct lease *l = malloc(sizeof(*l));
 	_cleanup_close_ int path = -1;
@@ -156,6 +157,7 @@ static int add_lease(struct holder *h, int number)
 	if (!l || path < 0 || path > gate.fd_limit / 2)
 		return -ENOLCK;
 	*l = (struct lease){.next = gate.leases, .holder = h, .number = number, .path = path, .inode = inode_of(path)};
+	l->bars = bars;
 	if (find_waiting(l->inode))
 		return -EAGAIN;
 	if (change_mark(FAN_MARK_ADD, path) < 0)
@@ -267,7 +269,8 @@ static void on_timeout(void *arg)
 static void judge(void *arg)
 {
 	struct opener *o = arg;
-	enum verdict v = find_lease(gate.leases, o->inode) ? judge_by_flags(o->tid) : PASSES;
+	const struct lease *newest = find_lease(gate.leases, o->inode);
+	enum verdict v = !newest ? PASSES : newest->bars ? WAITS : judge_by_flags(o->tid);
 	uint64_t now = clock_mono_ns();
 
 	o->timer = nullptr;
@@ -334,8 +337,8 @@ static void on_message(void *arg, int socket, uint32_t events)
 		return;
 	if (n != sizeof(m) || m.value < 0)
 		remove_holder(h, socket, events);
-	else if (m.type == GATE_HOLD)
-		tell_holder(h, GATE_HELD, add_lease(h, m.value));
+	else if (m.type == GATE_HOLD || m.type == GATE_BAR)
+		tell_holder(h, GATE_HELD, add_lease(h, m.value, m.type == GATE_BAR));
 	else if (m.type == GATE_DROP)
 		remove_leases(h, m.value);
 	else if (m.type == GATE_FORKED)

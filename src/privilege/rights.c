@@ -14,8 +14,10 @@
 static const uint64_t needed[OWN__MAX] = {
     /* The state directory belongs to the daemon's user. */
     [OWN_KEYS] = RIGHT(CAP_DAC_OVERRIDE),
-    /* To unmount, to call the daemon as a user, to see why a caller ends, and to leave it a note of lost writes. */
-    [OWN_FILES] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_SETUID) | RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_CHOWN),
+    /* To mount, to call the daemon as a user, to see why a caller ends, to leave it a note of lost writes, and to find
+     * and kill the holders of a lock that has ended. */
+    [OWN_FILES] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_SETUID) | RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_CHOWN) |
+		  RIGHT(CAP_DAC_READ_SEARCH) | RIGHT(CAP_KILL),
     /* Without the last two, fewer files are known not to be written. */
     [OWN_SHEPHERD] = TRACER | RIGHT(CAP_LEASE) | RIGHT(CAP_CHECKPOINT_RESTORE),
     [OWN_AGENT] = TRACER,

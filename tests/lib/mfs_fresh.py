@@ -2,6 +2,7 @@
 """The steps of tests/cluster/files/mfs-fresh.sh, which run in its nodes. A step prints what is wrong."""
 import contextlib
 import fcntl
+import itertools
 import os
 import pty
 import signal
@@ -131,14 +132,53 @@ def busy(far, near):
     print(subprocess.run(['godwit', 'exec', '--node', 'n2', near]).returncode)
 
 
-def writer(path):
-    fd = 1 if path == '-' else os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+def meet_full_disk():
     with open('opened', 'w') as f:
         print(os.getpid(), file=f)
     with open('full') as f:
         f.read()
-    os.write(fd, b'x' * 8000)
+
+
+def writer(path):
+    """Writes again when the disk is full, and ignores the result of close()."""
+    fd = 1 if path == '-' else os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+    for _ in range(20):
+        os.write(fd, b'head')
+    meet_full_disk()
+    os.write(fd, b'x' * os.write(fd, b'x' * 8000))
     os._exit(0)
+
+
+def streams(far, near):
+    """Prints how much is missing of what write() has accepted, when the disk fills up between two writes."""
+    def fill():
+        space = os.fstatvfs(other)
+        os.posix_fallocate(other, 0, space.f_bavail * space.f_bsize)
+
+    fd, other, accepted = os.open(far, os.O_WRONLY | os.O_CREAT | os.O_TRUNC), os.open(near, os.O_WRONLY | os.O_CREAT), 0
+    filler = threading.Thread(target=fill)
+    with contextlib.suppress(OSError):
+        for n in itertools.count():
+            accepted += os.write(fd, bytes(4096))
+            if n == 100:
+                filler.start()
+    filler.join()
+    print(accepted - os.stat(far).st_size)
+
+
+def late(path):
+    """Ends when an append has been answered ahead, although the file has become as large as a file can be."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+    other = os.open(path.replace('/n2/', '/..n2/'), os.O_WRONLY)
+    meet_full_disk()
+    while True:
+        os.ftruncate(fd, 0)
+        for _ in range(300):
+            os.write(fd, b'x')
+        os.ftruncate(other, (1 << 63) - 1)
+        with contextlib.suppress(OSError):
+            os.write(fd, b'x')
+            os._exit(0)
 
 
 def terminal(*argv):

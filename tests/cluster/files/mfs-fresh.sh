@@ -34,24 +34,33 @@ is "nor for who is told past Godwit" "" "$(g "${step[@]}" tells-by-fifo "$far/c"
 install -m 755 -o games /bin/true program
 is "a command waits until its program is closed" 0 "$(on n1 "${step[@]}" busy "$far/program" "$PWD/program" 2>&1)"
 
-echo "# lost writes"
-on n2 sh -c 'mkdir /run/disk && mount -t tmpfs -o mode=777 disk /run/disk'
+echo "# a full disk"
+on n2 sh -c 'mkdir /run/disk && mount -t tmpfs -o mode=777,size=300m disk /run/disk'
+result=/run/mfs/n2/run/disk/result
+is "holds all that was accepted" 0 "$(g "${step[@]}" streams $result /run/mfs/n2/run/disk/other 2>&1)"
+on n2 rm /run/disk/other /run/disk/result
 mkfifo -m 666 opened full
-# loses NAME STATUS COMMAND...: the disk fills between its open() and its only write()
-writer=("${step[@]}" writer /run/mfs/n2/run/disk/result)
+# loses NAME STATUS COMMAND...: the disk shrinks to $size when the command has opened its file
 loses() {
 	local name=$1 status=$2
 	shift 2
-	on n2 mount -o remount,size=1g /run/disk
+	on n2 sh -c 'rm -f /run/disk/result && mount -o remount,size=1g /run/disk'
 	start "$name" n1 -u games "$@"
 	writer_pid=$(timeout 60 cat opened)
-	on n2 mount -o remount,size=4k /run/disk
+	wait_for "$name: nothing stays reserved" 30 on n2 mount -o remount,size="$size" /run/disk
 	[ "$name" != guest ] || g godwit migrate "$writer_pid" n3 >/dev/null || bad "the writer does not move"
 	timeout 60 tee full </dev/null
 	wait_quietly 60 test -s "$work/$name/status"
 	is "$name: the exit status" "$status" "$(cat "$work/$name/status")"
 }
-told="wrote to /run/disk/result on n2 is lost: No space left on device"
+size=4k
+loses write 1 "${step[@]}" writer $result
+loses output 125 sh -c 'exec godwit exec --node n3 "$@" >/run/mfs/n2/run/disk/result' sh "${step[@]}" writer -
+
+echo "# lost writes"
+size=1g
+writer=("${step[@]}" late "$result")
+told="wrote to /run/disk/result on n2 is lost: "
 loses plain 0 "${step[@]}" terminal "${writer[@]}"
 has "the terminal is told" "$told" "$(cat "$work/plain/out")"
 has "and the history" "$told" "$(g godwit log "$writer_pid")"
@@ -62,7 +71,6 @@ printf 'all:\n\t%s\n' "${writer[*]}" >Makefile
 loses make 74 godwit make
 has "the build tells" "$told" "$(cat "$work/make/err")"
 loses guest 74 godwit run --home --pin "${writer[@]}"
-loses output 125 sh -c 'exec godwit exec --node n3 "$@" >/run/mfs/n2/run/disk/result' sh "${step[@]}" writer -
 
 echo "# the root"
 is "every call on the root, its links and directories" "" "$(g "${step[@]}" root /run/mfs "$far/program" 2>&1)"

@@ -101,10 +101,24 @@ too_long() {
 	far=/run/mfs/n2$work
 	wait_for "the other node's files are there" 30 on n1 test -d "$far"
 	hold
+	mkdir "$work/dir"
+	start shell n1 sh -c 'exec 9>"$1/script" && flock 9 && exec sleep 600' sh "$far"
+	shell=$pid
+	start directory n1 flock "$far/dir" sleep 600
+	start idle n1 "$python" -IS -c 'import fcntl, os, select, sys
+held, free = open(sys.argv[1] + "/part"), open(sys.argv[1] + "/free", "w")
+for how in fcntl.LOCK_EX, fcntl.LOCK_UN:
+    fcntl.flock(free, how), fcntl.lockf(free, how, 1, 5)
+print("ready", flush=True)
+while True: os.write(free.fileno(), b"."), select.select([], [], [], 0.1)' "$far"
+	wait_for "others have locks" 30 on n2 sh -c '! flock -n "$1/script" true && ! flock -n "$1/dir" true && test -s "$1/idle/out"' sh "$work"
 	godwit sandbox net cut n2 >/dev/null
-	has_ended "an outage beyond the patience ends the wait" holder
-	has "with an error" "Input/output error" "$(cat "$work/holder/err")"
-	wait_for "its lock ends" 30 on n2 flock -n "$work/whole" true
+	wait_for "an outage beyond the patience ends the locks" 90 on n2 flock -n "$work/script" true
+	has "whose holders have been killed by then" "it has lost its lock on $work/script on n2" "$(on n1 godwit log "$shell")"
+	for name in holder shell directory; do has_ended "the $name ends" $name; done
+	is "by SIGKILL" "137 137 137" "$(cat "$work"/{holder,shell,directory}/status | xargs)"
+	has_ended "the wait of a process without a lock ends" idle
+	has "with an error" "Input/output error" "$(cat "$work/idle/err")"
 	says "whoever comes later does not wait again" 1 "Input/output error" on -u games n1 timeout 60 cat "$far/lines"
 	godwit sandbox net heal n2 >/dev/null
 	wait_for "the files are there again" 60 on n1 test -s "$far/lines"
@@ -125,13 +139,13 @@ slow_disk() {
 fd = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT, 0o644)
 os.fsync(fd)
 open(sys.argv[2]).read()
-os.write(fd, b"answered ahead\n")
+os.write(fd, b"text\n")
 print("written", flush=True)
 os.close(fd)' "$far/slow/file" "$work/stands"
 	exec 7>"$work/stands"
 	on n2 kill -STOP "$server"
 	exec 7>&-
-	wait_for "a write to it is on its way" 30 test -s "$work/writer/out"
+	wait_for "a write to it waits" 30 waits_in_mfs "$pid"
 	start follower n1 cat "$far/slow/file"
 	wait_for "a reader of that file waits" 30 waits_in_mfs "$pid"
 	start killed n1 cat "$far/slow/missing"
@@ -146,7 +160,7 @@ os.close(fd)' "$far/slow/file" "$work/stands"
 	on n2 kill -CONT "$server"
 	echo written >"$work/writer.want"
 	ended writer
-	echo "answered ahead" >"$work/follower.want"
+	echo text >"$work/follower.want"
 	ended follower
 	has_lost_nothing
 }
@@ -169,7 +183,7 @@ for path in "/run/mfs/n1$work" "/run/mfs/.n1$work" "$work/bound"; do
 done
 is "its state is there" up "$(on n1 cat /run/mfs/n2/run/godwit/cluster/nodes/n1/state)"
 
-echo "# a file that is only held open"
+echo "# a file that is cached"
 mkfifo -m 666 "$work/turn"
 start reader n1 "$python" -IS -c 'import os, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
@@ -179,7 +193,7 @@ for _ in range(2):
 print(len(os.pread(fd, 100, 0)))' "$far/file" "$work/turn"
 lines() { [ "$(wc -l <"$work/reader/out")" = "$1" ]; }
 wait_for "it has been read" 30 lines 1
-wait_for "a writer that does not wait gets it" 30 on n2 truncate -s 3 "$work/file"
+says "a writer with O_NONBLOCK gets it" 0 "" on n2 truncate -s 3 "$work/file"
 : >"$work/turn"
 wait_for "it has been read again" 30 lines 2
 on n2 sh -c 'echo more >>"$1"' sh "$work/file"

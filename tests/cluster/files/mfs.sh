@@ -186,14 +186,31 @@ is "rm --one-file-system spares them" "kept kept" "$(on n2 cat mounts/a/file mou
 on n2 umount mounts/late
 wait_for "one that goes there, goes here" 10 g sh -c '[ $(stat -c %d "$1" "$1/late" | uniq | wc -l) = 1 ]' sh "$far/mounts"
 
-echo "# what does not work across nodes"
-says "a locked directory excludes local processes" 1 "" g flock "$far/mine" flock -n "$far/mine" true
-says "but not those of its node" 0 "" g flock "$far/mine" godwit exec --node n2 flock -n mine true
-says "a locked file does" 1 "" g flock "$far/new" godwit exec --node n2 flock -n new true
+echo "# locks on directories"
+says "exclude local processes" 1 "" g flock "$far/mine" flock -n "$far/mine" true
+says "and those of its node" 1 "" g flock "$far/mine" godwit exec --node n2 flock -n mine true
+says "and the other way round" 1 "" g flock mine flock -n "$far/mine" true
+says "also with O_DIRECTORY" 1 "BlockingIOError" g flock mine "$python" -c 'import fcntl, os, sys
+fcntl.flock(os.open(sys.argv[1], os.O_DIRECTORY), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$far/mine"
+says "but keep nobody from opening it" 0 "" g flock mine sync "$far/mine"
+echo 0 >mine/count && chmod 666 mine/count
+counters=()
+for place in "$far" "$far" "$PWD"; do
+	g sh -c 'for i in $(seq 10); do flock "$1" sh -c "n=\$(cat $1/count) && echo \$((n + 1)) >$1/count"; done' sh "$place/mine" &
+	counters+=($!)
+done
+wait "${counters[@]}"
+is "are waited for" 30 "$(cat mine/count)"
+says "a locked file excludes its node, too" 1 "" g flock "$far/new" godwit exec --node n2 flock -n new true
+
+echo "# running programs"
 install -m 755 -o games /bin/dash running
 overwrite='godwit exec --node n2 sh -c "true 1<>running"; exit'
-says "a program that runs on its own node cannot be overwritten" 2 "Text file busy" g godwit exec --node n2 ./running -c "$overwrite"
-says "one that runs from another node can" 0 "" g "$far/running" -c "$overwrite"
+says "one that runs from another node cannot be overwritten" 2 "Text file busy" g "$far/running" -c "$overwrite"
+says "until it has ended" 0 "" g sh -c '"$1" -c true && cp /bin/dash "$1" && "$1" -c true && '"$overwrite" sh "$far/running"
+says "one that is being written cannot be started" 126 "Text file busy" g sh -c 'exec 3>>running && "$1" -c true' sh "$far/running"
+
+echo "# what does not work across nodes"
 is "inotify tells only of what this node does, and polling of all" "by-n1 by-n1 by-n2" "$(g "$python" -c 'import ctypes, os, subprocess, sys
 far, libc = sys.argv[1], ctypes.CDLL(None)
 os.mkdir(far)

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * See holders.h. The process that has taken a lock may be gone, as in `(flock 9; COMMAND) 9>FILE`. So an errand
+ * searches all processes for the inodes, and learns which open file a descriptor is by an ioctl on a copy.
+ */
+#include "holders.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/file.h"
+#include "../base/log.h"
+#include "caller.h"
+#include "dir_lock.h"
+#include "files.h"
+#include "loss.h"
+#include "tree.h"
+
+struct search {
+	struct errand errand;
+	struct buf inos; /* uint64_t each */
+	struct buf copies; /* int each. A close() may wait for a holder's write, so all are closed at the end. */
+	_Atomic pid_t suspect;
+	_Atomic bool killed; /* the suspect */
+};
+
+static bool is_wanted(const struct search *s, uint64_t ino)
+{
+	const uint64_t *inos = (const uint64_t *)buf_head(&s->inos);
+
+	for (size_t i = 0; i < s->inos.len / sizeof(*inos); i++)
+		if (inos[i] == ino)
+			return true;
+	return false;
+}
+
+/* Whoever waits for the lock of a directory would get it from the local kernel, and counts as a holder. */
+static bool is_locked(int dir)
+{
+	_cleanup_close_ int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	return fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0;
+}
+
+static void search_process(struct search *s, pid_t pid)
+{
+	_cleanup_closedir_ DIR *fds = nullptr;
+	const struct dirent *entry;
+	char path[40];
+	struct statx x;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	fds = opendir(path);
+	s->suspect = pid;
+	s->killed = false;
+	while (fds && !s->killed && (entry = readdir(fds))) {
+		_cleanup_close_ int copy = -1;
+
+		if (statx(dirfd(fds), entry->d_name, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &x) < 0 ||
+		    !is_wanted(s, x.stx_ino))
+			continue;
+		copy = proc_copy_fd(pid, (int)strtol(entry->d_name, nullptr, 10));
+		if (copy >= 0 && (!S_ISDIR(x.stx_mode) || is_locked(copy)))
+			(void)ioctl(copy, HOLDERS_IOCTL);
+		if (copy >= 0 && buf_append(&s->copies, &copy, sizeof(copy)) == 0)
+			(void)take_fd(&copy);
+	}
+}
+
+/* A holder may fork before it is found, so the search is repeated once. */
+static int search_all(struct errand *e)
+{
+	_cleanup_closedir_ DIR *all = opendir("/proc");
+	const struct dirent *entry;
+	struct search *s = e->arg;
+
+	if (!all)
+		return -errno;
+	for (int round = 0; round < 2; round++, rewinddir(all)) {
+		while ((entry = readdir(all))) {
+			pid_t pid = (pid_t)strtol(entry->d_name, nullptr, 10);
+
+			if (pid > 0 && pid != getpid() && !caller_is_killed(pid))
+				search_process(s, pid);
+		}
+	}
+	for (size_t i = 0; i < s->copies.len / sizeof(int); i++)
+		(void)close(((const int *)buf_head(&s->copies))[i]);
+	return 0;
+}
+
+static void searched(struct errand *e, int result)
+{
+	struct search *s = e->arg;
+
+	if (result < 0)
+		log_warn("the holders of locks that have ended cannot be found: %s", strerror(-result));
+	buf_release(&s->inos);
+	buf_release(&s->copies);
+	free(s);
+}
+
+void holders_found(fuse_req_t req, const struct file *f)
+{
+	const struct errand *e = errand_of(req);
+	struct search *s = e && e->work == search_all ? e->arg : nullptr;
+
+	if (s && f && f->lock_is_lost) {
+		loss_tell_lock(e->tree, f, s->suspect);
+		s->killed = kill(s->suspect, SIGKILL) == 0;
+	}
+	(void)fuse_reply_err(req, ENOTTY);
+}
+
+/* Returns true if a lock of the file ends that was not known to. */
+static bool mark(struct file *f)
+{
+	if (!f || !f->inode || f->lock_is_lost)
+		return false;
+	if (!dir_lock_hangs_on(f))
+		return f->lock_is_lost = f->flocked || f->owners;
+	for (struct file *other = f->inode->files; other; other = other->next)
+		other->lock_is_lost = other->may_lock_dir;
+	return true;
+}
+
+void holders_kill(void *tree, struct remote *r)
+{
+	struct search *s = calloc(1, sizeof(*s));
+	int error = 0;
+
+	if (!s) {
+		log_warn("the holders of locks that have ended cannot be found: out of memory");
+		return;
+	}
+	s->errand = (struct errand){.work = search_all, .done = searched, .arg = s};
+	buf_init(&s->inos, 0);
+	buf_init(&s->copies, 0);
+	for (uint32_t n = 1; n < r->cap_files && !error; n++) {
+		struct file *f = r->files[n];
+
+		if (mark(f))
+			error = buf_append(&s->inos,
+					   &(uint64_t){files_ino(f->inode->node, f->inode->dev, f->inode->ino)},
+					   sizeof(uint64_t));
+	}
+	if (!error && s->inos.len)
+		error = errand_start(tree, &s->errand);
+	if (error || !s->inos.len)
+		searched(&s->errand, error);
+}
