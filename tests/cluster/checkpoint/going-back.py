@@ -101,6 +101,25 @@ def busy_printer(y: Yard) -> None:
         assert code == 0 and out.split() == [b'%d' % (i + 1) for i in range(len(out.split()))], out[-200:]
 
 
+def many_lookups(y: Yard) -> None:
+    '''The host of a safe guest still answers most lookups by itself.'''
+    text = "stage(); print(sum(os.path.exists(f'in{i % 20}') for i in range(20000))); os.getsid(0); stage()"
+    with Staged(y, text, files=WORDS) as g:
+        g.checkpoint()
+        g.step()
+
+        def forwarded() -> dict[str, int]:
+            y.send(f'status {g.pid}')
+            y.pump(0.01)
+            words = (w.partition('=') for w in y.status.get(g.pid, '').split()[2:])
+            return {name: int(counts.split('/')[0]) for name, _, counts in words if counts}
+        g.until('the counts have come', lambda: 'getsid' in forwarded())
+        lookups = sum(n for name, n in forwarded().items() if 'stat' in name)
+        assert lookups < 10000, lookups
+        g.survives()
+        g.ends_as_unmoved()
+
+
 def restart_block(y: Yard) -> None:
     '''The checkpoint finds it in a sleep, and the death in a poll that has a restart block of its own.'''
     text = '''
@@ -354,5 +373,6 @@ def cannot_go_back(y: Yard) -> None:
 
 staged.main({**{f'harmless {name}': functools.partial(harmless, text=text) for name, text in HARMLESS.items()},
              **{f'on-the-way {to}': functools.partial(on_the_way, to=to) for to in ('home', 'h2')},
-             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, restart_block, previous_host, child, mapper, semaphore, signalled,
+             **staged.named(guest_killed, unprotected, killed_at_home, busy_printer, many_lookups,
+                            restart_block, previous_host, child, mapper, semaphore, signalled,
                             signalled_in_silence, lock, unmount, interrupt, private, encrypted, share_of_disk, full_disk, cannot_go_back)})
