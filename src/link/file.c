@@ -23,6 +23,9 @@ struct record_head {
 
 struct recording {
 	struct disk_file *file;
+	/* This is write_record(). By a pointer, programs without such files cannot reach calls that their filters lack.
+	 */
+	int (*write)(struct link *l, const uint8_t *p, size_t n);
 	ZSTD_CCtx *compressor; /* nullptr from link_replay() on */
 	ZSTD_DCtx *expander; /* nullptr until a record is read */
 	struct {
@@ -30,6 +33,21 @@ struct recording {
 		uint8_t body[ZSTD_COMPRESSBOUND(RECORD_BYTES)];
 	} record;
 };
+
+static int write_record(struct link *l, const uint8_t *p, size_t n)
+{
+	struct recording *x = l->recording;
+	size_t bytes = ZSTD_compressCCtx(x->compressor, x->record.body, sizeof(x->record.body), p, n, LEVEL);
+	int r = ZSTD_isError(bytes) ? -ENOMEM
+				    : disk_file_seal(x->file, l->sent, x->record.body, bytes, &x->record.head.seal);
+
+	x->record.head.bytes = bytes;
+	if (r == 0)
+		r = disk_file_write(x->file, l->sent, &x->record, sizeof(x->record.head) + bytes);
+	if (r == 0)
+		l->sent += sizeof(x->record.head) + bytes;
+	return r;
+}
 
 int link_new_file(struct link **ret, struct disk_file *file)
 {
@@ -39,6 +57,7 @@ int link_new_file(struct link **ret, struct disk_file *file)
 	if (!l || !x || !(x->compressor = ZSTD_createCCtx()))
 		return -ENOMEM;
 	x->file = file;
+	x->write = write_record;
 	l->recording = take_ptr(x);
 	l->socket.fd = disk_file_fd(file);
 	l->file = LINK_RECORDS;
@@ -73,26 +92,11 @@ void link_replay(struct link *l)
 	buf_release(&l->out);
 }
 
-static int write_record(struct link *l, const uint8_t *p, size_t n)
-{
-	struct recording *x = l->recording;
-	size_t bytes = ZSTD_compressCCtx(x->compressor, x->record.body, sizeof(x->record.body), p, n, LEVEL);
-	int r = ZSTD_isError(bytes) ? -ENOMEM
-				    : disk_file_seal(x->file, l->sent, x->record.body, bytes, &x->record.head.seal);
-
-	x->record.head.bytes = bytes;
-	if (r == 0)
-		r = disk_file_write(x->file, l->sent, &x->record, sizeof(x->record.head) + bytes);
-	if (r == 0)
-		l->sent += sizeof(x->record.head) + bytes;
-	return r;
-}
-
 int file_flush(struct link *l, struct err *e)
 {
 	while (l->file == LINK_RECORDS && l->out.len) {
 		size_t n = MIN(l->out.len, RECORD_BYTES);
-		int r = write_record(l, buf_head(&l->out), n);
+		int r = l->recording->write(l, buf_head(&l->out), n);
 
 		if (r < 0) {
 			err_set(&l->error, r, "its file cannot be written: %s", strerror(-r));
@@ -104,20 +108,38 @@ int file_flush(struct link *l, struct err *e)
 	return 0;
 }
 
+/* Reads the record at that offset into x->record, and decrypts it. */
+static int load_record(struct recording *x, uint64_t at)
+{
+	const struct record_head *head = &x->record.head;
+	int r = disk_file_read(x->file, at, &x->record.head, sizeof(*head));
+
+	if (r == 0 && head->bytes > sizeof(x->record.body))
+		r = -EBADMSG;
+	if (r == 0)
+		r = disk_file_read(x->file, at + sizeof(*head), x->record.body, head->bytes);
+	return r < 0 ? r : disk_file_unseal(x->file, at, x->record.body, head->bytes, &head->seal);
+}
+
+bool link_file_is_intact(const struct link *l)
+{
+	struct recording *x = l->recording;
+
+	for (uint64_t at = 0; at < l->sent; at += sizeof(x->record.head) + x->record.head.bytes) {
+		if (load_record(x, at) < 0)
+			return false;
+	}
+	return true;
+}
+
 static int read_record(struct link *l)
 {
 	struct recording *x = l->recording;
 	const struct record_head *head = &x->record.head;
 	uint8_t *to = buf_reserve(&l->in, RECORD_BYTES);
-	int r = disk_file_read(x->file, l->received, &x->record.head, sizeof(*head));
+	int r = load_record(x, l->received);
 	size_t n;
 
-	if (r == 0 && head->bytes > sizeof(x->record.body))
-		r = -EBADMSG;
-	if (r == 0)
-		r = disk_file_read(x->file, l->received + sizeof(*head), x->record.body, head->bytes);
-	if (r == 0)
-		r = disk_file_unseal(x->file, l->received, x->record.body, head->bytes, &head->seal);
 	if (r < 0)
 		return r;
 	x->expander = x->expander ?: ZSTD_createDCtx();

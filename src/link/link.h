@@ -65,6 +65,7 @@ struct disk_file;
  * what it has recorded is received, from the beginning. It never waits, and nothing is ever pending. */
 int link_new_file(struct link **ret, struct disk_file *file) _must_check_;
 bool link_file_fits(const struct link *l); /* disk_file_fits() */
+bool link_file_is_intact(const struct link *l); /* Reads and authenticates the whole file. */
 void link_replay(struct link *l);
 
 /* Before the handshake of a client with a certificate: its greeting is to fill a whole packet. */

@@ -56,6 +56,8 @@ static int stop_all(struct shepherd *s, struct err *e)
 	s->stopped = NULL;
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
+	if (r == 0 && undo_holds(s) && !link_file_is_intact(s->checkpoints->last.file))
+		r = err_set(e, -EIO, "its file in %s is damaged", s->directory);
 	undo_look(s);
 	undo_look_at_mappings(s);
 	inputs_check(s, INPUTS_ALL);

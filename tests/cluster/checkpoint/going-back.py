@@ -312,17 +312,19 @@ def private(y: Yard) -> None:
 
 
 def encrypted(y: Yard) -> None:
-    '''The file shows nothing of the memory, and one that is damaged is not used.'''
+    '''The file shows nothing of the memory, and no output is cut for one that is damaged.'''
     secret = random.Random(1).randbytes(1 << 16)
-    with Staged(y, 'import random; x = random.Random(1).randbytes(1 << 20); stage()') as g:
+    with Staged(y, 'import random; x = random.Random(1).randbytes(1 << 20); stage(); print(1); stage()') as g:
         g.checkpoint()
+        g.step()
         path, = staged.disk_files(y.helpers(g.pid)[0])
         with open(path, 'r+b', 0) as f:
             content = f.read()
             assert len(content) > 1 << 20 and not any(secret[at:at + 16] in content for at in range(0, len(secret), 4096))
             os.pwrite(f.fileno(), bytes([content[len(content) // 2] ^ 1]), len(content) // 2)
         g.kill_host()
-        assert g.p.finish(y.pump)[0] == -signal.SIGKILL
+        g.is_lost()
+        assert g.p.said() == b'1\n'
 
 
 def share_of_disk(y: Yard) -> None:
