@@ -130,7 +130,7 @@ static bool mark(struct file *f)
 	return true;
 }
 
-void holders_kill(void *tree, struct remote *r)
+static void start_search(struct tree *tree, void *const *files, size_t count)
 {
 	struct search *s = calloc(1, sizeof(*s));
 	int error = 0;
@@ -142,8 +142,8 @@ void holders_kill(void *tree, struct remote *r)
 	s->errand = (struct errand){.work = search_all, .done = searched, .arg = s};
 	buf_init(&s->inos, 0);
 	buf_init(&s->copies, 0);
-	for (uint32_t n = 1; n < r->cap_files && !error; n++) {
-		struct file *f = r->files[n];
+	for (size_t n = 0; n < count && !error; n++) {
+		struct file *f = files[n];
 
 		if (mark(f))
 			error = buf_append(&s->inos,
@@ -154,4 +154,14 @@ void holders_kill(void *tree, struct remote *r)
 		error = errand_start(tree, &s->errand);
 	if (error || !s->inos.len)
 		searched(&s->errand, error);
+}
+
+void holders_kill(void *tree, struct remote *r)
+{
+	start_search(tree, r->files, r->cap_files);
+}
+
+void holders_kill_of(struct tree *t, struct file *f)
+{
+	start_search(t, &(void *){f}, 1);
 }

@@ -13,10 +13,12 @@
 
 struct file;
 struct remote;
+struct tree;
 
 #define HOLDERS_IOCTL _IO(0xd7, 0x72) /* Our errand has found this open file in a process. */
 
 void holders_kill(void *tree, struct remote *r); /* for struct remotes */
+void holders_kill_of(struct tree *t, struct file *f); /* only those of one open file */
 void holders_found(fuse_req_t req, const struct file *f); /* answers HOLDERS_IOCTL */
 
 #endif

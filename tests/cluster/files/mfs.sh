@@ -193,6 +193,10 @@ says "and the other way round" 1 "" g flock mine flock -n "$far/mine" true
 says "also with O_DIRECTORY" 1 "BlockingIOError" g flock mine "$python" -c 'import fcntl, os, sys
 fcntl.flock(os.open(sys.argv[1], os.O_DIRECTORY), fcntl.LOCK_EX | fcntl.LOCK_NB)' "$far/mine"
 says "but keep nobody from opening it" 0 "" g flock mine sync "$far/mine"
+says "a shared one admits another" 0 "" g flock -s mine timeout 60 flock -s "$far/mine" true
+says "but no exclusive one" 1 "" g flock -s mine flock -w 0.5 "$far/mine" true
+says "which it still excludes when the first has ended" 1 "" g sh -c 'exec 8<mine && flock -s 8 && exec 9<"$1" && flock -s 9 &&
+	exec 8<&- && flock -w 0.5 mine true' sh "$far/mine"
 echo 0 >mine/count && chmod 666 mine/count
 counters=()
 for place in "$far" "$far" "$PWD"; do
