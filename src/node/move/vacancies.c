@@ -229,12 +229,17 @@ static struct vacancy largest(const struct tracked *t)
 	return best;
 }
 
-static bool awaits_gossip(const struct node *n)
+/* Returns true if a node of unknown size may be large enough. An earlier daemon has found such a node for a job that it
+ * let wait, but during an upgrade that node is not heard until it has the same protocol. */
+static bool awaits_gossip(const struct tracked *t)
 {
-	for (const struct peer *p = n->peers; p && clock_mono_ns() < n->started_ns + HEARD_NS; p = p->next) {
+	const struct node *n = t->node;
+	bool just_started = clock_mono_ns() < n->started_ns + HEARD_NS, accepted_before = t->turn_ns < n->started_ns;
+
+	for (const struct peer *p = n->peers; p && (just_started || accepted_before); p = p->next) {
 		const struct vacancy *v = find(n->vacancies, p->name, 0);
 
-		if (!v || !v->most)
+		if (!p->left && (!v || !v->most))
 			return true;
 	}
 	return false;
@@ -245,7 +250,7 @@ int vacancies_refuse(const struct tracked *t, struct err *e)
 	const char *which = choice(t) > 1 ? "the largest node" : "this node";
 	struct vacancy best = largest(t);
 
-	if (!t->claim.stays && awaits_gossip(t->node))
+	if (!t->claim.stays && awaits_gossip(t))
 		return 0;
 	if ((int64_t)t->claim.asked_bytes > best.most)
 		return err_reason(e, REASON_NODE_FULL, -E2BIG, "a job of %s fits nowhere: %s can give it %s",
