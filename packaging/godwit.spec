@@ -43,6 +43,10 @@ DESTDIR=%{buildroot} meson install --no-rebuild -C %{objects}
 %endif
 install -Dm644 %{sources}/LICENSE %{buildroot}%{_datadir}/licenses/godwit/LICENSE
 
+# The text of packaging/upgrade is appended to this script.
+%pre -f %{sources}/packaging/upgrade.pre
+set -- prepare
+
 %post
 systemd-sysusers godwit.conf || :
 systemd-tmpfiles --create godwit.conf || :
@@ -63,15 +67,12 @@ if [ $1 -eq 0 ]; then
 	if [ -d /run/systemd/system ]; then systemctl disable --now godwit-launcher.service godwitd.service || :; fi
 fi
 
-# An upgrade restarts the daemons and nothing else: guests and programs that are away go on.
 %postun
 if [ $1 -eq 0 ]; then rm -f /var/lib/godwit/drained; fi
 if [ $1 -eq 0 ] && [ -L /etc/apparmor.d/godwit-executor ]; then rm /etc/apparmor.d/godwit-executor; fi
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	if [ $1 -ge 1 ]; then
-		systemctl try-restart godwit-launcher.service godwitd.service || :
-	else
+	if [ $1 -eq 0 ]; then
 		umount -l /run/godwit/cluster 2>/dev/null || :
 		! grep -q '^godwit /mfs fuse' /proc/mounts || umount -l /mfs || :
 		rmdir /mfs 2>/dev/null || :

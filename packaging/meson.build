@@ -14,6 +14,7 @@ configure_file(input : 'apparmor.in', output : 'godwit-executor', configuration 
   install_dir : get_option('datadir') / 'godwit' / 'apparmor')
 configure_file(input : 'finish-install.in', output : 'finish-install', configuration : units, install : true,
   install_mode : 'rwxr-xr-x', install_dir : helpers_dir)
+install_data('upgrade', install_mode : 'rwxr-xr-x', install_dir : helpers_dir)
 install_data('systemd/sysusers.conf', rename : 'godwit.conf', install_dir : 'lib/sysusers.d')
 install_data('systemd/tmpfiles.conf', rename : 'godwit.conf', install_dir : 'lib/tmpfiles.d')
 meson.add_install_script('install-config', meson.project_source_root() / 'docs' / 'godwit.conf')

@@ -15,7 +15,7 @@ answers *godwit*(1) on its control socket. It stays in the foreground and writes
 
 It starts as root to prepare its directories and sockets, and then becomes an ordinary user without any capability. *godwit-launcher*(8)
 does the privileged work for it, so no process moves unless that runs too. No data of moved processes passes through the daemon, and you
-can stop, upgrade and restart it while they run.
+can stop and restart it while they run.
 
 Its child *godwit-keys* stays root, holds the private keys, and starts a *godwit-courier* when a node joins. *godwit-metrics* serves the
 metrics by HTTP. They end with the daemon.

@@ -132,6 +132,14 @@ class Deb:
         if m.run('dpkg-query', '--show', 'godwit') == f'godwit\t{FIRST}\n':
             sys.exit(f'FAIL apt installs nothing over version {FIRST}')
 
+    def fail_to_unpack(self, m: machines.Machine) -> None:
+        """The package is cut off behind its scripts, so dpkg fails after preinst has drained the node."""
+        whole = self.package.read_bytes()
+        (m.base / 'files/half.deb').write_bytes(whole[:len(whole) // 2])
+        p = m.ask('dpkg', '--install', '/half.deb', seconds=300)
+        if p.returncode == 0 or 'Unpacking godwit' not in p.stdout:
+            sys.exit(f'FAIL half a package: {p}')
+
 
 class Rpm:
     """The same with an rpm, on a Debian: rpm knows nothing of what is installed there."""
@@ -159,6 +167,24 @@ def installed(m: machines.Machine) -> set[str]:
 
 def nodes_up(m: machines.Machine, number: int) -> bool:
     return sum(line.split()[1:2] == ['up'] for line in m.ask('godwit', 'nodes').stdout.splitlines()) == number
+
+
+def daemons(m: machines.Machine) -> set[str]:
+    return set(m.run('systemctl', 'show', '--property=MainPID', '--value', 'godwitd', 'godwit-launcher').split())
+
+
+def refused_upgrade(m: machines.Machine, by: Deb | Rpm) -> None:
+    """Without its daemon, the machine cannot send its guest home."""
+    before = m.run('stat', '--format=%i', '/usr/sbin/godwitd')
+    m.run('systemctl', 'stop', 'godwitd')
+    try:
+        by.upgrade(m)
+        sys.exit(f'FAIL {m.name} is upgraded under a guest')
+    except RuntimeError as refusal:
+        if 'Start godwitd' not in str(refusal) or m.run('stat', '--format=%i', '/usr/sbin/godwitd') != before:
+            raise
+    m.run('systemctl', 'start', 'godwitd')
+    print('ok   an upgrade that would strand it changes nothing, and says what to do', flush=True)
 
 
 def replace_command(m: machines.Machine, unit: str, command: str) -> None:
@@ -215,12 +241,16 @@ def main() -> None:
         job = Job(m1)
         m1.run('godwit', 'migrate', job.pid, 'm2')
         job.is_on('m2', 'a program that was started on m1 computes on m2')
+        refused_upgrade(m2, by['m2'])
+        deb.fail_to_unpack(m1)
+        m1.wait('the program leaves again after an upgrade that failed', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         for m, what in (m1, 'home'), (m2, 'host'):
-            before = m.run('systemctl', 'show', '--property=MainPID', 'godwitd', 'godwit-launcher')
+            before = daemons(m)
             by[m.name].upgrade(m)
-            if m.run('systemctl', 'show', '--property=MainPID', 'godwitd', 'godwit-launcher') == before:
+            if daemons(m) & before:
                 sys.exit(f'FAIL the upgrade of {m.name} did not restart the daemons')
-            job.is_on('m2', f'and goes on there after an upgrade of its {what}')
+            job.is_on('m1', f'it is home after an upgrade of its {what}')
+            m1.wait('and may leave again', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         before = m2.run('systemctl', 'show', '--property=MainPID', 'godwit-guests')
         m2.run('pkill', '-x', 'sleep')
         m2.wait('its units sleep again', lambda: m2.ask('pgrep', '-cx', 'sleep').stdout == '2\n')
