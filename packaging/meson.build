@@ -18,6 +18,8 @@ install_data('upgrade', install_mode : 'rwxr-xr-x', install_dir : helpers_dir)
 install_data('systemd/sysusers.conf', rename : 'godwit.conf', install_dir : 'lib/sysusers.d')
 install_data('systemd/tmpfiles.conf', rename : 'godwit.conf', install_dir : 'lib/tmpfiles.d')
 meson.add_install_script('install-config', meson.project_source_root() / 'docs' / 'godwit.conf')
+# godwit enrol sends this copy to other machines, because the one in /etc may have been edited.
+install_data('../docs/godwit.conf', install_dir : get_option('datadir') / 'godwit' / 'defaults')
 # Sessions of users: session-N.scope, user@N.service. And tunnels, over which nodes may talk.
 foreach unit : ['session-.scope', 'user@.service', 'wg-quick@.service', 'openvpn@.service', 'openvpn-client@.service',
                 'openvpn-server@.service', 'tailscaled.service']

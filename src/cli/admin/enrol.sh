@@ -7,12 +7,13 @@
 #   godwit-enrol --there                       on such a machine, beside the files that were sent to it
 #
 # Promise: every machine is tried, and each failure is named; a second run changes only what is missing or older.
-# Must not: put a token on a command line, or leave one valid.
+# Must not: put a token on a command line, leave one valid, or change or copy a machine's configuration.
 set -u
 PATH=$PATH:/usr/sbin:/sbin
 COPY_SECONDS=600
 INSTALL_SECONDS=1200
 DAEMON_SECONDS=30
+DEFAULTS=/usr/share/godwit/defaults
 
 fail() {
 	printf 'godwit enrol: %s\n' "$1" >&2
@@ -30,14 +31,16 @@ cluster_of() {
 
 # ---- on the other machine; its exit codes are the rows of `meaning` ----------------------------------------------------
 
+# DEBIAN_FRONTEND does not answer dpkg's question about an edited configuration file. The options keep the file.
 install_deb() {
 	DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=120 -o APT::Sandbox::User=root -o Dpkg::Use-Pty=0 \
-		--no-remove install "$1" < /dev/null
+		-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --no-remove "$@" install ./godwit.deb < /dev/null
 }
 
 install_package() {
 	if [ -e godwit.deb ]; then
-		install_deb ./godwit.deb || { apt-get -qq update < /dev/null && install_deb ./godwit.deb; }
+		install_deb --download-only 2> /dev/null || apt-get -qq update < /dev/null
+		install_deb
 	else
 		dnf -q -y install ./godwit.rpm < /dev/null && systemctl enable --now godwitd
 	fi
@@ -69,7 +72,7 @@ there() {
 meaning() {
 	case $1 in
 	10) echo 'sudo does not let this user become root there' ;;
-	11) echo 'the package cannot be installed there' ;;
+	11) echo 'the package cannot be installed there; the reason is printed above' ;;
 	12) echo 'godwitd does not start there; see journalctl -u godwitd' ;;
 	13) echo 'it belongs to another cluster; run "sudo godwit leave" there first' ;;
 	14) echo 'it has the package, but cannot join' ;;
@@ -100,7 +103,14 @@ repack() {
 		dpkg-query --control-show godwit "$name" > "$tree/DEBIAN/$name" || return
 		case $name in p*inst | p*rm) chmod 755 "$tree/DEBIAN/$name" ;; esac
 	done
-	dpkg-query --status godwit | sed '/^Status:/d; /^Config-Version:/d' > "$tree/DEBIAN/control"
+	# The configuration files go as they were packed, never as they were edited here.
+	dpkg-query --show --showformat '${Conffiles}\n' godwit | while read -r file sum obsolete; do
+		[ -n "$file" ] && rm -f "$tree$file" && [ -z "$obsolete" ] || continue
+		mkdir -p "$tree${file%/*}" && cp "$DEFAULTS/${file##*/}" "$tree$file" && echo "$sum  $tree$file" | md5sum --check --quiet >&2 || exit
+		echo "$file"
+	done > "$tree/DEBIAN/conffiles" || return
+	(cd "$tree" && md5sum --check --quiet --ignore-missing DEBIAN/md5sums) || return # nor does any other edited file go
+	dpkg-query --status godwit | awk '/^[^ ]/ { local = /^(Status|Config-Version|Conffiles):/ } !local' > "$tree/DEBIAN/control"
 	dpkg-deb --root-owner-group -Zgzip -z1 --build "$tree" "$work/send/godwit.deb" > /dev/null
 }
 
@@ -124,6 +134,7 @@ withdraw_token() {
 }
 
 enrol() {
+	printf '== %s\n' "$1"
 	folder=/tmp/godwit-enrol.$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
 	terminal=-n
 	[ ! -t 0 ] || terminal=-t # for sudo's password
@@ -149,10 +160,16 @@ here() {
 	[ -n "$cluster" ] || as_root "$godwit" init 2> "$work/said" || fail "$(cat "$work/said")"
 	cluster_of "$godwit" > "$work/send/cluster" && cp "$0" "$work/send/enrol" || exit 1
 	failed=0
+	statuses=''
 	for machine; do
-		printf '== %s\n' "$machine"
-		result=enrolled
-		enrol "$machine" || result="FAILED: $(meaning "$status")" failed=1
+		enrol "$machine"
+		statuses="$statuses$? "
+	done
+	for machine; do
+		status=${statuses%% *} statuses=${statuses#* } result=enrolled
+		# Its doctor may only have minded later machines, which still had the old protocol.
+		[ "$status" != 15 ] || [ -z "$statuses" ] || enrol "$machine"
+		[ "$status" = 0 ] || result="FAILED: $(meaning "$status")" failed=1
 		printf '%s: %s\n' "$machine" "$result" >> "$work/summary"
 	done
 	printf '\n'
