@@ -78,9 +78,14 @@ static void make_plain(char *text)
 	*text = '\0';
 }
 
+static bool is_utf16(const char mark[static 2])
+{
+	return !memcmp(mark, "\xff\xfe", 2) || !memcmp(mark, "\xfe\xff", 2);
+}
+
 int text_decode(const char *bytes, size_t n, char **ret, struct err *e)
 {
-	bool wide = n >= 2 && (!memcmp(bytes, "\xff\xfe", 2) || !memcmp(bytes, "\xfe\xff", 2));
+	bool wide = n >= 2 && is_utf16(bytes);
 	size_t cap = wide ? n + n / 2 : n;
 	_cleanup_free_ char *text = malloc(cap + 1);
 
@@ -125,6 +130,8 @@ int text_decode_ascii(const char *bytes, size_t n, char **ret, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	memcpy(marked, mark && bytes[0] ? "\xff\xfe" : "\xfe\xff", mark);
 	memcpy(marked + mark, bytes, n);
+	if (n >= 2 && is_utf16(marked))
+		n -= n % 2; /* a script may have appended a line end of one byte */
 	if (text_decode(marked, mark + n, ret, e) < 0)
 		return e->code;
 	for (char *p = *ret; *p; p++)

@@ -50,7 +50,7 @@ static void utf16_is_read(void **state)
 	check_decoded(text_decode, "\xff\xfe\xe9\0\r\0\n\0", 8, "\u00e9\n");
 	check_decoded(text_decode, "\xfe\xff\0x\xd8\x3d\xdc\x26", 8, "x\U0001f426");
 	check_decoded(text_decode_ascii, "\xfe\xff\0g\0w", 6, "gw");
-	check_decoded(text_decode_ascii, "g\0w\0", 4, "gw");
+	check_decoded(text_decode_ascii, "g\0w\0\n", 5, "gw");
 	check_decoded(text_decode_ascii, "\0g\0w", 4, "gw");
 	check_decoded(text_decode_ascii, "g\xa0w", 3, "g w");
 	check_decoded(text_decode_ascii, "", 0, "");
