@@ -25,6 +25,7 @@ from promises import wait_until
 
 SYSTEMD = '/lib/systemd/systemd'
 GROUPS = pathlib.Path('/sys/fs/cgroup')
+PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 WAIT_S = 90
 MS_RDONLY, MS_NOSUID, MS_REMOUNT, MS_BIND, MNT_DETACH = 1, 2, 32, 4096, 2
 SYS_PIVOT_ROOT = 155
@@ -135,7 +136,7 @@ def boot(name: str, address: str, base: str) -> None:
         sys.exit(f'pivot_root: {os.strerror(ctypes.get_errno())}')
     os.chdir('/')
     os.execve(SYSTEMD, [SYSTEMD, '--unit=multi-user.target', '--log-target=console', '--log-level=notice', '--show-status=no'],
-              {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'container': 'godwit-test', 'LANG': 'C.UTF-8'})
+              {'PATH': PATH, 'container': 'godwit-test', 'LANG': 'C.UTF-8'})
 
 
 class Machine:
@@ -190,7 +191,7 @@ class Machine:
         """Executes it there, as a service of its own."""
         return subprocess.run(['nsenter', '-t', str(self.pid), '--all', 'systemd-run', '--quiet', '--pipe', '--wait', '--collect', f'--uid={user}',
                                '--working-directory=/tmp', '--', *command], input=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                              timeout=seconds)
+                              timeout=seconds, env=dict(os.environ, PATH=PATH))  # systemd-run looks the command up in its caller's PATH
 
     def run(self, *command: str, **options: object) -> str:
         """The same; anything but success is an error."""
