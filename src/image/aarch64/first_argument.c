@@ -3,7 +3,7 @@
  * The first argument of a call that our interrupt has ended; its result has taken that register. The kernel keeps a
  * copy, but newer ones, such as Debian's 6.12, overwrite it when a tracer makes it visible. So we also look at a task
  * just before we interrupt it. If that does not help either, the program sees the call end as after a stop signal.
- * Must not: resume a call on the wrong socket, or continue a transfer on the wrong descriptor.
+ * Must not: resume a call, or continue a transfer, with the first argument of an earlier call.
  */
 #include "../stop.h"
 #include "registers.h"
@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "../../base/file.h"
 #include "../../base/sock.h"
@@ -95,24 +96,40 @@ static bool may_have_timeout(pid_t tid, int fd)
 	return copy < 0 || sock_has_timeout(copy);
 }
 
-/* Only a socket with a timeout gives EINTR. A loop over several may just have gone on to the next one. */
-static bool may_be_other_socket(pid_t tid, uint64_t first)
+static bool is_epoll(pid_t tid, int fd)
 {
+	char path[60], target[32] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", tid, fd);
+	return readlink(path, target, sizeof(target) - 1) > 0 && !strcmp(target, "anon_inode:[eventpoll]");
+}
+
+static bool is_socket_with_timeout(pid_t tid, int fd)
+{
+	return proc_fd_type(tid, fd) == S_IFSOCK && may_have_timeout(tid, fd);
+}
+
+/* After the glimpse, a loop may have gone on to the same call with another first argument. So that argument is only
+ * certain if it is a descriptor, and the process has no other on which the call could give EINTR. */
+static bool is_only_candidate(pid_t tid, const struct stop_glimpse *g)
+{
+	bool polls = g->call == SYS_epoll_pwait || g->call == SYS_epoll_pwait2;
+	bool (*is_candidate)(pid_t tid, int fd) = polls ? is_epoll : is_socket_with_timeout;
 	_cleanup_closedir_ DIR *dir = NULL;
+	uint64_t first = g->args[0];
 	char path[40];
 
-	if (first > INT32_MAX || proc_fd_type(tid, (int)first) != S_IFSOCK)
+	if (first > INT32_MAX || !sysc_names((unsigned)g->call, g->args, (int)first) || !is_candidate(tid, (int)first))
 		return false;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
 	dir = opendir(path);
 	for (const struct dirent *d; dir && (d = readdir(dir));) {
 		int fd = atoi(d->d_name);
 
-		if (d->d_name[0] != '.' && fd != (int)first && proc_fd_type(tid, fd) == S_IFSOCK &&
-		    may_have_timeout(tid, fd))
-			return true;
+		if (d->d_name[0] != '.' && fd != (int)first && is_candidate(tid, fd))
+			return false;
 	}
-	return !dir;
+	return dir;
 }
 
 static bool is_glimpsed_call(const struct stop_glimpse *g, pid_t tid, const struct regs *r)
@@ -125,7 +142,7 @@ static bool is_glimpsed_call(const struct stop_glimpse *g, pid_t tid, const stru
 	if (count_sleeps(tid) != g->sleeps + 1) /* this stop counts as one */
 		return false;
 	if ((int64_t)r->x[0] == -EINTR)
-		return !may_be_other_socket(tid, g->args[0]);
+		return is_only_candidate(tid, g);
 	return count_transfers(tid) == g->transfers + transfers;
 }
 
