@@ -19,6 +19,7 @@
 #include "../base/file.h"
 #include "batch.h"
 #include "guards.h"
+#include "inspect.h"
 #include "layout.h"
 #include "old_pages.h"
 #include "rejoin.h"
@@ -28,6 +29,54 @@
 
 #define VDSO_MAX ((size_t)1 << 20)
 #define RSEQ_SIZE 32 /* of struct rseq when it was new; kernel/rseq.c, ORIG_RSEQ_SIZE */
+
+/* prctl(PR_SET_MM, PR_SET_MM_MAP): kernel/sys.c. Every user of a host may read a task's arguments, so a guest has none
+ * there. The kernel does not look for a title in the environment then: get_mm_cmdline() in fs/proc/base.c. */
+static struct prctl_mm_map mm_map(const struct builder *b, const struct image_mm *mm)
+{
+	return (struct prctl_mm_map){
+	    .start_code = mm->start_code,
+	    .end_code = mm->end_code,
+	    .start_data = mm->start_data,
+	    .end_data = mm->end_data,
+	    .start_brk = mm->start_brk,
+	    .brk = mm->brk,
+	    .start_stack = mm->start_stack,
+	    .arg_start = mm->arg_start,
+	    .arg_end = b->fresh ? mm->arg_start : mm->arg_end,
+	    .env_start = mm->env_start,
+	    .env_end = mm->env_end,
+	    .exe_fd = (uint32_t)-1,
+	};
+}
+
+static int set_guest_fields(struct builder *b, const struct image_mm *mm, struct err *e)
+{
+	struct prctl_mm_map map = mm_map(b, mm);
+	uint64_t at;
+	int r = builder_data(b, 0, &map, sizeof(map), &at);
+
+	if (r < 0)
+		return err_set(e, r, "the stub cannot be written: %s", strerror(-r));
+	return builder_call(b, e, "setting the memory fields", SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, at, sizeof(map), 0,
+			    0);
+}
+
+/* A fresh task has its agent's arguments, and pages of the image may arrive at their address. */
+static int hide_arguments(struct builder *b, struct err *e)
+{
+	struct proc_stat st;
+	struct image_mm mm;
+	int r = proc_read_stat(getpid(), &st);
+
+	if (r < 0)
+		return r;
+	mm = inspect_memory_fields(&st);
+	r = batch_install(b->t, b->stub);
+	if (r == 0)
+		r = set_guest_fields(b, &mm, e);
+	return r < 0 ? r : builder_run(b, e);
+}
 
 int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track)
 {
@@ -58,7 +107,7 @@ int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd,
 			 PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, ~0ULL, 0);
 	b->stub = (uint64_t)at;
 	b->stub_size = BATCH_STUB_SIZE;
-	return r;
+	return r < 0 ? r : hide_arguments(b, &e);
 }
 
 int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files)
@@ -455,39 +504,14 @@ int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t 
 	return r < 0 && e && !e->code ? err_set(e, r, "its memory cannot be built: %s", strerror(-r)) : r;
 }
 
-/* prctl(PR_SET_MM, PR_SET_MM_MAP): kernel/sys.c. */
-static void mm_map(const struct image_mm *mm, struct prctl_mm_map *ret)
-{
-	*ret = (struct prctl_mm_map){
-	    .start_code = mm->start_code,
-	    .end_code = mm->end_code,
-	    .start_data = mm->start_data,
-	    .end_data = mm->end_data,
-	    .start_brk = mm->start_brk,
-	    .brk = mm->brk,
-	    .start_stack = mm->start_stack,
-	    .arg_start = mm->arg_start,
-	    .arg_end = mm->arg_end,
-	    .env_start = mm->env_start,
-	    .env_end = mm->env_end,
-	    .exe_fd = (uint32_t)-1,
-	};
-}
-
 static int finish_fresh(struct builder *b, struct err *e)
 {
-	struct prctl_mm_map map;
-	uint64_t at_map, at_name;
-	int r;
+	uint64_t at_name;
+	int r = builder_data(b, sizeof(struct prctl_mm_map), b->head.comm, sizeof(b->head.comm), &at_name);
 
-	mm_map(&b->head.mm, &map);
-	r = builder_data(b, 0, &map, sizeof(map), &at_map);
-	if (r == 0)
-		r = builder_data(b, sizeof(map), b->head.comm, sizeof(b->head.comm), &at_name);
 	if (r < 0)
 		return err_set(e, r, "the stub cannot be written: %s", strerror(-r));
-	r = builder_call(b, e, "setting the memory fields", SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, at_map, sizeof(map), 0,
-			 0);
+	r = set_guest_fields(b, &b->head.mm, e);
 	if (r == 0)
 		r = builder_call(b, e, "setting the name", SYS_prctl, PR_SET_NAME, at_name, 0, 0, 0, 0);
 	if (r == 0)
@@ -497,14 +521,13 @@ static int finish_fresh(struct builder *b, struct err *e)
 
 static int finish_deputy(struct builder *b, struct err *e)
 {
-	struct prctl_mm_map map;
+	struct prctl_mm_map map = mm_map(b, &b->head.mm);
 	int64_t at = 0;
 	int r = batch_inject(b, e, "mapping a scratch page", &at, SYS_mmap, 0, IMAGE_PAGE, PROT_READ | PROT_WRITE,
 			     MAP_PRIVATE | MAP_ANONYMOUS, ~0ULL, 0);
 
 	if (r < 0)
 		return r;
-	mm_map(&b->head.mm, &map);
 	r = tracee_write(b->t, (uint64_t)at, &map, sizeof(map));
 	if (r < 0)
 		return err_set(e, r, "the scratch page cannot be written: %s", strerror(-r));

@@ -298,12 +298,18 @@ static void check_stat(struct inspect *x, const struct proc_stat *st)
 	if (st->pid == 1)
 		add(x, REASON_INIT, "it is the init process");
 	check_policy(x, st);
-	x->mm = (struct image_mm){
+	x->mm = inspect_memory_fields(st);
+}
+
+struct image_mm inspect_memory_fields(const struct proc_stat *st)
+{
+	return (struct image_mm){
 	    .start_code = st->start_code,
 	    .end_code = st->end_code,
 	    .start_data = st->start_data,
 	    .end_data = st->end_data,
 	    .start_brk = st->start_brk,
+	    .brk = st->start_brk,
 	    .start_stack = st->start_stack,
 	    .arg_start = st->arg_start,
 	    .arg_end = st->arg_end,

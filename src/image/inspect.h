@@ -49,6 +49,8 @@ void inspect_probes(pid_t pid, struct inspect *x, const struct image_maps *m);
 /* The same without a look at its descriptors, for a process that will be looked at again when it stands: whoever looks
  * holds the file for a moment, and a program could see that a pipe's end which it has just closed is open. */
 int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;
+struct proc_stat;
+struct image_mm inspect_memory_fields(const struct proc_stat *st); /* /proc has no brk, so it is start_brk */
 /* Signal masks and state letter only, from /proc/PID/status; cheap. */
 int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
 

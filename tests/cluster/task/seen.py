@@ -13,6 +13,8 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
+import asked
+import known_cases
 import promises
 
 TEXT = '''
@@ -160,6 +162,47 @@ def user_of_its_own(y):
         p.close()
 
 
+TITLES = '''
+import ctypes, signal
+def own_line(): return open('/proc/self/cmdline', 'rb').read()
+def set_title():
+    """As setproctitle() does with a long title, it overwrites the last NUL of the arguments."""
+    start, end = map(int, open('/proc/self/stat').read().rpartition(')')[2].split()[45:47])
+    ctypes.memset(start, ord('x'), end - start)
+def make_child():
+    return os.fork() or signal.pause()
+'''
+
+
+def command_line(pid):
+    with open(f'/proc/{pid}/cmdline', 'rb') as f:
+        return f.read()
+
+
+def arguments(y):
+    """Every user of a host could read them. The process and its home still can."""
+    with known_cases.guest(y, TITLES, 'home') as g:
+        line = command_line(g.p.pid)
+        with asked.laying_out(y, g, 'h1') as agent:
+            with open(f'/proc/{agent}/task/{agent}/children') as f:
+                assert b'' in map(command_line, f.read().split()), 'the task that it arrives in has arguments'
+        y.wait_line(f'moved {g.p.pid}')
+        guest = promises.guest_of(y, g.p.pid)
+        assert (command_line(guest), command_line(g.p.pid), g('own_line()')) == (b'', line, line)
+        child = g('make_child()')
+        try:
+            with open(f'/proc/{guest}/task/{guest}/children') as f:
+                assert (command_line(int(f.read())), command_line(child)) == (b'', line)
+        finally:
+            g(f'os.kill({child}, 9), os.waitpid({child}, 0)')
+        title = g('set_title() or own_line()')
+        assert title.startswith(b'xxx') and command_line(guest) == b''
+        g.move('h2')
+        assert (command_line(promises.guest_of(y, g.p.pid)), g('own_line()')) == (b'', title)
+        g.move('home')
+        assert command_line(g.p.pid) == title
+
+
 COMPUTES = '''
 import signal
 told = []
@@ -202,6 +245,7 @@ CASES = {
     'renice': reniced,
     'kill': killed,
     'user': user_of_its_own,
+    'arguments': arguments,
     'left-alone': left_alone,
 }
 
