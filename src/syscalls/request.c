@@ -175,6 +175,8 @@ static int plan_buffer(struct builder *b, const struct sysc_arg *a, uint8_t i)
 	} else {
 		len = sysc_arg_length(a, b->args);
 	}
+	if (a->kind == ARG_INOUT && len > SEG_INOUT_MAX)
+		return -E2BIG;
 	if (a->rule == RULE_RET && (dirs[a->kind] & SEG_OUT) && check_writable(b, b->args[i], len) < 0)
 		return -EFAULT;
 	r = plan(b, i, dirs[a->kind], b->args[i], len);

@@ -209,7 +209,7 @@ int sysc_place(const uint8_t *segments, size_t n, uint64_t base, uint8_t *local,
 	return 0;
 }
 
-#define CHANGES_MAX (64U << 10) /* bytes of an answer for collect_changes(): some 3,000 entries of poll() */
+#define CHANGES_MAX (64U << 10) /* bytes of an answer for collect_changes(), beyond what any poll() needs */
 
 /* The state of sysc_collect(). */
 struct collector {
@@ -310,7 +310,8 @@ static int collect_changes(const struct seg *s, uint32_t len, struct buf *out)
 	_cleanup_(buf_release) struct buf changes = {0};
 	const uint8_t *now = buf_head(out) + out->len + ANSWER_HEAD;
 
-	buf_init(&changes, CHANGES_MAX);
+	buf_init(&changes,
+		 CHANGES_MAX + (s->rule == RULE_ALWAYS && len <= SEG_INOUT_MAX ? SEG_CHANGES_FACTOR * len : 0));
 	for (uint32_t from = 0, to; from < len; from = to + 1) {
 		uint8_t *p;
 

@@ -16,6 +16,10 @@
 #define SEG_FIX 8u /* bytes of a fix-up */
 #define SEG_NESTED 0xff /* arg: reached by a fix-up only */
 #define ANSWER_HEAD 16u
+/* An entry of poll() has 8 bytes, and its change takes up to 18 of an answer. With a longer array, a call comes home.
+ */
+#define SEG_CHANGES_FACTOR 3u
+#define SEG_INOUT_MAX (SEG_DATA_MAX / SEG_CHANGES_FACTOR)
 
 enum { SEG_IN = 1, SEG_OUT = 2 };
 enum {

@@ -17,7 +17,7 @@ from known_cases import as_at_home, as_documented  # noqa: E402
 from yard import Yard  # noqa: E402
 
 SYS_READ, SYS_POLL = 0, 7
-MANY, FEW = 4000, 2000  # entries of a poll()
+MANY = 4000  # entries of a poll()
 GUEST = '''
 import ctypes, mmap, resource, select, threading
 libc = ctypes.CDLL(None, use_errno=True)
@@ -114,15 +114,14 @@ def protected_meanwhile(y: Yard) -> None:
 
 
 def large_poll(y: Yard) -> None:
-    """Where so many entries change, the whole array is written back."""
+    """However many entries change, only their revents are written back."""
     def change(place: str, entries: int) -> object:
         return disturbed(y, place, f'begin_poll({entries})', SYS_POLL, 'change_and_end_poll()')
 
     if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < MANY:
         raise known_cases.Skipped(f'the hard limit on open files is below {MANY}')
     as_at_home(change('home', MANY), 'kept')
-    as_at_home(change('h1', FEW), 'kept')
-    as_documented(change('h1', MANY), 'overwritten')
+    as_at_home(change('h1', MANY), 'kept')
 
 
 def negative_offset(y: Yard) -> None:
