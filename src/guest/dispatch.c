@@ -412,9 +412,7 @@ void agent_take_call(struct agent *a, const struct seccomp_notif *req)
 		preexec_take_call(preexec_find(a, (pid_t)req->pid), req);
 		return;
 	}
-	if (g->answer.id != req->id) /* else it was held */
-		g->answer.renewed = 0;
-	g->answer.id = req->id;
+	answer_expect(g, req, abilities_may_lose_answers());
 	affinity_note_call(a, g->t.pid);
 	if (loans_event(a, LOANS_CALL) < 0)
 		agent_end(a, 1, "out of memory");

@@ -512,7 +512,7 @@ bool tracee_fault_waits(const struct tracee *t)
 
 	for (; ptrace(PTRACE_PEEKSIGINFO, t->pid, &args, &info) == 1; args.off++) {
 		bool sync = info.si_signo == SIGSEGV || info.si_signo == SIGBUS || info.si_signo == SIGILL ||
-			    info.si_signo == SIGTRAP || info.si_signo == SIGFPE;
+			    info.si_signo == SIGTRAP || info.si_signo == SIGFPE || info.si_signo == SIGSYS;
 
 		if (sync && info.si_code > 0)
 			return true;

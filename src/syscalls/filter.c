@@ -17,8 +17,8 @@
 #include "machine.h"
 #include "table.h"
 
-#define RANGES_MAX 128
-#define CODE_MAX 1024
+#define RANGES_MAX 512
+#define CODE_MAX 2048
 #define NEAR_RANGES 8 /* a condition cannot jump over the code of many more */
 
 struct range {
@@ -61,6 +61,15 @@ static int add_range(struct program *p, unsigned start, const struct sysc_row *r
 	return 0;
 }
 
+/* An error of the host's filter outranks a notification, but not a trap. That filter may also depend on arguments, so
+ * calls that go home in any case are trapped, too. */
+static bool is_trapped(const struct program *p, unsigned nr)
+{
+	const struct sysc_row *row = sysc_row(nr);
+
+	return p->f.refused && (!row || p->f.refused[nr] || (row->cls == SYSC_HOME && !row->detail->ncases));
+}
+
 /* Ranges over all numbers, ascending; what is above the table (the x32 numbers too) is asked. No kernel has negative
  * ones, and who comes home for number -1 would not be let make it again there: the kernel takes that for no call at
  * all, and shows the process its restart code, arch/x86/kernel/signal.c. */
@@ -73,7 +82,9 @@ static int make_ranges(struct program *p)
 
 		if (row && p->f.objects.end && sysc_is(nr, (const uint64_t[6]){0}) == SYSC_IS_FUTEX2)
 			row = NULL;
-		if (row && is_tested(row, p))
+		if (is_trapped(p, nr))
+			r = add_range(p, nr, NULL, SECCOMP_RET_TRAP);
+		else if (row && is_tested(row, p))
 			r = add_range(p, nr, row, 0);
 		else if (row && row->cls == SYSC_NATIVE)
 			r = add_range(p, nr, NULL, SECCOMP_RET_ALLOW);
@@ -81,7 +92,7 @@ static int make_ranges(struct program *p)
 			r = add_range(p, nr, NULL, SECCOMP_RET_USER_NOTIF);
 	}
 	if (r == 0)
-		r = add_range(p, sysc_max() + 1, NULL, SECCOMP_RET_USER_NOTIF);
+		r = add_range(p, sysc_max() + 1, NULL, p->f.refused ? SECCOMP_RET_TRAP : SECCOMP_RET_USER_NOTIF);
 	return r < 0 ? r : add_range(p, 1U << 31, NULL, SECCOMP_RET_ERRNO | ENOSYS);
 }
 

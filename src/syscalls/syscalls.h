@@ -138,10 +138,12 @@ struct sysc_fence {
 	unsigned nkept;
 	struct sysc_range objects; /* the same for futex(2) with its word in there; it may be empty */
 	unsigned first_lacking; /* calls from this number on are asked, as the kernel lacks them; 0: none */
+	/* For each number up to sysc_max(), whether the host's own filter refuses it. Null: the host has none. */
+	const bool *refused;
 };
 
 /* The guests' filter: struct sock_filter instructions, allocated, owned by the caller; *ret_count of them.
- * Everything not native is SECCOMP_RET_USER_NOTIF. 0 or -errno. */
+ * Everything not native is SECCOMP_RET_USER_NOTIF, or SECCOMP_RET_TRAP if the host may refuse it. 0 or -errno. */
 struct sock_filter;
 int sysc_filter(const struct sysc_fence *fence, struct sock_filter **ret, unsigned *ret_count);
 

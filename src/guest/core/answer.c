@@ -19,11 +19,20 @@
 
 #define ERRNO_MOST 4095
 
-/* The thread that has made the call, if it is to stop as soon as it has the answer. */
-static struct guest_thread *stops_behind(struct agent *a, uint64_t id)
+void answer_expect(struct guest_thread *g, const struct seccomp_notif *req, bool may_be_lost)
+{
+	unsigned nr = (unsigned)req->data.nr;
+
+	if (g->answer.id != req->id) /* else it was held */
+		g->answer.renewed = 0;
+	g->answer.id = req->id;
+	g->answer.at_risk = may_be_lost && (sysc_may_block(nr) || sysc_undo(nr, call_args(req)) != SYSC_UNDO_NOTHING);
+}
+
+static struct guest_thread *find_caller(struct agent *a, uint64_t id)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->answer.id == id && a->threads[i]->t.asked)
+		if (a->threads[i]->answer.id == id)
 			return a->threads[i];
 	}
 	return NULL;
@@ -50,23 +59,26 @@ int answer_write(struct agent *a, struct answer_out out)
 static int let_go_on(struct agent *a, uint64_t id, const struct answer *x)
 {
 	struct seccomp_notif_resp resp = {.id = suspend_present_id(a, id)};
-	struct guest_thread *g = stops_behind(a, id);
+	struct guest_thread *g = find_caller(a, id);
+	bool at_risk = g && g->answer.at_risk && x->from != ANSWER_OF_KERNEL;
 	int r;
 
+	if (at_risk && !g->t.asked) /* see agent_answer_again(); it fails only if the thread has been killed */
+		(void)!tracee_interrupt(&g->t);
 	if (x->from == ANSWER_OF_KERNEL)
 		resp.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
 	else if (x->ret < 0 && x->ret >= -ERRNO_MOST)
 		resp.error = (int32_t)x->ret;
 	else
 		resp.val = x->ret;
-	if (g && fault_point(FAULT_GUEST_ANSWER) < 0) {
+	if (g && (g->t.asked || at_risk) && fault_point(FAULT_GUEST_ANSWER) < 0) {
 		resp.error = -ERESTARTSYS_;
 		resp.val = resp.flags = 0;
 	}
 	r = affinity_answer(a, &resp);
 	if (r < 0)
 		return r == -ENOENT ? 0 : r; /* ENOENT: the guest was killed meanwhile */
-	if (g && x->from != ANSWER_OF_KERNEL) {
+	if (g && g->t.asked && x->from != ANSWER_OF_KERNEL) {
 		g->answer.kept = true;
 		g->answer.ret = x->ret;
 	}
@@ -100,8 +112,8 @@ int answer_later(struct guest_thread *g, enum call_phase phase, const struct sec
  * does. An answer can only be lost if the thread was interrupted before it, for the kernel looks for the answer first
  * (kernel/sched/completion.c, do_wait_for_common()). And a thread with an interrupt to come stops on its way out of the
  * call, before another instruction of its own. So if it was asked to stop when it was answered, its next stop is at the
- * end of that call, and a restart code there is our answer, or stands for the lost one. What freezes a task without a
- * stop, as a suspend does, is not seen here (docs/guarantees.md). */
+ * end of that call, and a restart code there is our answer, or stands for the lost one. A suspend or a frozen control
+ * group interrupts a thread without a stop, so on such a kernel we ask for one behind every call that has an effect. */
 int agent_answer_again(struct guest_thread *g)
 {
 	struct regs regs;

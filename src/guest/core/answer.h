@@ -34,6 +34,8 @@ struct answer {
 	enum answer_source from;
 };
 
+/* Notes the call that g waits in. may_be_lost: this kernel may lose its answer. */
+void answer_expect(struct guest_thread *g, const struct seccomp_notif *req, bool may_be_lost);
 /* Ends the call that came as notification `id`. CALL_PASSES: its memory cannot be written, and the call still waits. */
 int answer_give(struct agent *a, uint64_t id, const struct answer *x) _must_check_;
 /* The first half of that, for a result that comes in parts, or if a window must open before the thread goes on. 0,

@@ -128,6 +128,7 @@ struct guest_thread {
 	struct {
 		uint64_t id; /* of the notification of its last call */
 		uint64_t renewed; /* of the one by which it has made that call again: task/suspend.c; 0: none */
+		bool at_risk; /* the kernel may lose its answer, and it must not be made twice */
 		bool kept; /* the answer, until the thread has stopped behind the call */
 		int64_t ret;
 	} answer;

@@ -16,9 +16,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/filter.h>
 #include <linux/sched.h>
-#include <linux/seccomp.h>
 #include <linux/userfaultfd.h>
 #include <sched.h>
 #include <signal.h>
@@ -32,7 +30,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
-#include <sys/wait.h>
 
 #include "image/capture.h"
 #include "image/force.h"
@@ -192,20 +189,6 @@ static int leave_namespaces(const struct agent *a)
 	return pid < 0 || setns(pid, CLONE_NEWPID) < 0 ? -errno : futex_timeout_leave(a);
 }
 
-/* The kernel allows a process one listener among all its filters. A child tries, as a filter cannot be removed. */
-static bool has_foreign_listener(void)
-{
-	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
-	const struct sock_fprog program = {1, &allow};
-	pid_t pid = prctl(PR_GET_SECCOMP) > 0 ? fork() : -1;
-	int status = 0;
-
-	if (pid == 0)
-		_exit(syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER, &program) < 0 &&
-		      errno == EBUSY);
-	return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status);
-}
-
 /* Why a guest cannot be given threads and children with home's ids; NULL: it can. */
 static const char *lacks_for_ids(void)
 {
@@ -221,10 +204,6 @@ static void note_drawback(const struct agent *a, const char *for_ids, struct err
 			      for_ids);
 	else if (!a->family->forks)
 		(void)err_set(ret, -EPERM, "a guest goes home for each new child, as this node is in a user namespace");
-	else if (prctl(PR_GET_SECCOMP) > 0)
-		(void)err_set(ret, -EPERM,
-			      "this node has a seccomp filter, and what it refuses fails for guests although their "
-			      "home would allow it");
 }
 
 int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
@@ -238,10 +217,9 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	if (!memory_is_overcommitted())
 		return err_reason(e, REASON_NODE_NO_KERNEL, -ENOTSUP,
 				  "the host has vm.overcommit_memory=2, and might refuse memory that home would grant");
-	if (has_foreign_listener())
-		return err_set(e, -EBUSY,
-			       "a seccomp listener watches all processes of the host, and a guest needs its own; "
-			       "WSL has one with networkingMode=mirrored");
+	r = abilities_probe(e);
+	if (r < 0)
+		return r;
 	agent_clock_init(a);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, alive) < 0)
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
@@ -290,6 +268,5 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	if (builder_init_fresh(&a->b, main_tracee(a), FENCE_MEMFD, a->uffd, a->track) < 0)
 		return err_set(e, -ENOTSUP, "the prepared guest cannot be driven");
 	note_drawback(a, for_ids, ret_drawback);
-	(void)abilities_first_lacking(); /* asks the kernel once, which the filter would answer in its place */
 	return own_filter_enter(OWN_AGENT, e) < 0 ? e->code : 0;
 }

@@ -111,7 +111,8 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 			       .kept = kept,
 			       .nkept = a->kept_n,
 			       .objects = shared_objects_span(a),
-			       .first_lacking = abilities_first_lacking()};
+			       .first_lacking = abilities_first_lacking(),
+			       .refused = abilities_refused()};
 
 	if (f.objects.end && f.nkept == 1)
 		kept[f.nkept++] = f.objects;

@@ -15,6 +15,7 @@
  *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
  */
 #include "preexec.h"
+#include "abilities.h"
 #include "guest/core/answer.h"
 #include "guest/dispatch.h"
 #include "preexec_calls.h"
@@ -392,9 +393,14 @@ static int handle_stop(struct guest_young *y)
 	r = agent_answer_again(preexec_thread(y));
 	if (r < 0 || preexec_thread(y)->t.stop == TRACEE_ENDED)
 		return r < 0 ? r : -ESRCH;
-	/* Asked to stop just as an instruction failed. That signal would end it while it passes to another tracer. */
-	if (preexec_thread(y)->t.stop == TRACEE_EVENT && tracee_fault_waits(&preexec_thread(y)->t))
+	/* It has only stopped for its answer, or just as an instruction failed. That signal would end it while it
+	 * passes to another tracer. */
+	if (preexec_thread(y)->t.stop == TRACEE_EVENT &&
+	    (y->phase == YOUNG_LIVES || tracee_fault_waits(&preexec_thread(y)->t)))
 		return tracee_resume(&preexec_thread(y)->t, TRACEE_CONT, 0);
+	r = agent_rewind_trapped(preexec_thread(y));
+	if (r < 0)
+		return r;
 	if (y->phase == YOUNG_GROWN)
 		y->phase = YOUNG_STANDS;
 	return ask_to_grow(y); /* for a fault, which its own agent will see again */
@@ -440,7 +446,7 @@ void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req)
 	struct agent *a = y->a->maker;
 	int r;
 
-	preexec_thread(y)->answer.id = req->id;
+	answer_expect(preexec_thread(y), req, abilities_may_lose_answers());
 	r = spare_maker(a, y->fork.pid, dispatch_call(y, req));
 	if (r < 0)
 		fail_agent(a, r);

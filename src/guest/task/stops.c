@@ -162,6 +162,32 @@ void agent_stands(struct guest_thread *g)
 	}
 }
 
+/* The kernel has restored the call's registers: syscall_rollback() in kernel/seccomp.c. */
+int agent_rewind_trapped(struct guest_thread *g)
+{
+	struct regs regs;
+	int r;
+
+	if (g->t.stop != TRACEE_SIGNAL || g->t.sig != SIGSYS || g->t.info.si_code <= 0)
+		return 0;
+	r = tracee_get_regs(&g->t, &regs);
+	if (r < 0)
+		return r;
+	g->t.stop = TRACEE_EVENT;
+	REG_IP(&regs) -= SYSCALL_SIZE;
+	REG_CALL(&regs) = REG_NO_CALL;
+	r = tracee_set_regs(&g->t, &regs);
+	return r < 0 ? r : 1;
+}
+
+static int take_trapped_home(struct guest_thread *g)
+{
+	unsigned nr = (unsigned)g->t.info.si_syscall;
+	int r = agent_rewind_trapped(g);
+
+	return r > 0 ? agent_bring_home(g->a, g, REASON_CALL_HOME, nr, sysc_name(nr)) : r;
+}
+
 /* g may be gone afterwards. */
 static void thread_stopped(struct guest_thread *g)
 {
@@ -169,6 +195,8 @@ static void thread_stopped(struct guest_thread *g)
 
 	if (agent_answer_again(g) < 0)
 		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
+	if (take_trapped_home(g) < 0)
+		agent_end(a, 1, "guest %d cannot be sent home for a call that this host refuses", a->home_pid);
 	if (futex_realtime_stopped(g) < 0 || sleep_stopped(g) < 0)
 		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
 	if (cpu_hiding_stopped(g) < 0)

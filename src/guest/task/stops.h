@@ -13,5 +13,7 @@ void agent_take_stops(struct agent *a); /* does that */
 int agent_resume(struct agent *a) _must_check_; /* RESUME */
 /* Asks each thread to stop, but for those that are about to end. */
 void agent_interrupt_all(struct agent *a);
+/* If the guest's filter has trapped a call, sets the stopped thread back to that instruction. 1, 0 or -errno. */
+int agent_rewind_trapped(struct guest_thread *g) _must_check_;
 
 #endif

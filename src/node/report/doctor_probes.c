@@ -282,28 +282,6 @@ static void probe_time_namespace(struct node *n, struct finding *f)
 		set_finding(f, OK, "", "guests wait until a point in time here");
 }
 
-/* Commit cce436aafc2a of Linux is missing: src/guest/core/forward.c, agent_answer_again(). Only a race could show it,
- * so this knows the stable releases that have it. Debian tells the release in uts.version, of which uts.release is
- * silent. */
-static bool may_lose_answers(void)
-{
-	static const unsigned mended[][3] = {{6, 1, 156}, {6, 6, 112}, {6, 12, 53}, {6, 17, 3}};
-	unsigned v[3] = {0};
-	struct utsname uts;
-	const char *debian;
-
-	if (uname(&uts) < 0)
-		return false;
-	debian = strstr(uts.version, "Debian ");
-	if (sscanf(debian ? debian + strlen("Debian ") : uts.release, "%u.%u.%u", &v[0], &v[1], &v[2]) != 3)
-		return false;
-	for (size_t i = 0; i < ARRAY_SIZE(mended); i++) {
-		if (v[0] == mended[i][0] && v[1] == mended[i][1])
-			return v[2] < mended[i][2];
-	}
-	return false;
-}
-
 static void probe_notify(struct node *n, struct finding *f)
 {
 	struct seccomp_notif_sizes sizes;
@@ -316,11 +294,7 @@ static void probe_notify(struct node *n, struct finding *f)
 	}
 	/* A known flag with a bad filter is EFAULT, an unknown flag EINVAL; neither installs anything. */
 	r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | (1UL << 5), NULL);
-	if (r < 0 && errno == EFAULT && may_lose_answers())
-		set_finding(
-		    f, WARN, "install the newest kernel of this system",
-		    "this kernel may have a guest make a call twice when the machine is suspended in the midst of it");
-	else if (r < 0 && errno == EFAULT)
+	if (r < 0 && errno == EFAULT)
 		set_finding(f, OK, "", "calls of guests can be notified, killably");
 	else
 		set_finding(f, FAIL, "use a kernel of at least 6.1",

@@ -5,6 +5,7 @@
 Signals from outside while it computes and while it waits in a call; a timer that interrupts all it does, with moves in between;
 handlers that begin on one node and return on another.
 """
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -13,10 +14,12 @@ import sys
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
+import known_cases
 import promises
 from freezer import frozen
 
 ROUNDS = 30
+UNAME26 = 0x20000  # a personality under which the kernel calls itself 2.6
 PAUSE, RECVFROM, SIGTIMEDWAIT, FUTEX, EPOLL_WAIT = '34', '45', '128', '202', '232'
 
 
@@ -185,6 +188,29 @@ def lost_answers(y, name):
             p.close()
     finally:
         y.send('fault agent -')
+
+
+COUNTS = '''
+def append(n):
+    with open('log', 'ab', 0) as f: f.write(b'%d ' % n)
+def count():
+    for n in range(4): append(n)
+    os.waitpid(os.fork() or os._exit(append(4) or 0), 0)
+    return open('log').read()
+'''
+
+
+def lost_without_a_stop():
+    """A kernel of an unknown series may lose an answer to a thread that nobody has asked to stop, as in a suspend."""
+    def start():
+        assert promises.LIBC.personality(UNAME26) >= 0
+        return promises.start_yard()
+
+    with concurrent.futures.ThreadPoolExecutor(1) as thread, contextlib.closing(thread.submit(start).result()) as y:
+        for first in 1, 14, 27:
+            y.send('fault agent ' + ','.join(f'guest-answer:{n}' for n in range(first, first + 12)))
+            with known_cases.guest(y, COUNTS, 'h1') as g:
+                assert (g('count()'), g.has_stayed()) == ('0 1 2 3 4 ', True)
 
 
 IN_FLIGHT = '''
@@ -400,6 +426,7 @@ def run(argv):
         ('while threads take turns at a mutex', lambda: promises.there_and_back(y, ['signal-futexes', '45'], 0)),
         ('a timer', lambda: timer(y, 'ticks')),
         ('a timer, on an older kernel', lambda: lost_answers(y, 'ticks')),
+        ('a suspend, on an older kernel', lost_without_a_stop),
     ]
     names = promises.names_of(argv)
     promises.each_case(y, [c for c in cases if not names or any(n in c[0] for n in names)])

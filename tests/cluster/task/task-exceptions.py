@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The exceptions of docs/guarantees.md that come from seccomp filters and from a stopped shepherd occur.
+"""What the seccomp filter of a node does to its guests, and the exception of docs/guarantees.md that comes from one.
 
   task-exceptions.py [CASE...]
 """
@@ -8,7 +8,6 @@ import concurrent.futures
 import contextlib
 import errno
 import os
-import select
 import signal
 import sys
 from collections.abc import Iterator
@@ -19,37 +18,44 @@ import promises  # noqa: E402
 from known_cases import as_at_home, as_documented  # noqa: E402
 from yard import Yard  # noqa: E402
 
-NOBODY = 65534
-SYS_SCHED_YIELD, SYS_MMAP = 24, 9
+SYS_SCHED_YIELD, SYS_MMAP, SYS_SCHED_GET_PRIORITY_MAX, SYS_ACCT, SYS_GET_MEMPOLICY = 24, 9, 146, 163, 239
 RET_KILL_PROCESS, RET_ERRNO = 0x80000000, 0x50000
 GUEST = '''
-import ctypes, resource, struct
+import concurrent.futures, ctypes, resource, struct
 libc = ctypes.CDLL(None, use_errno=True)
-def install_filter(call, verdict):
+def install_filter(calls, verdict):
     """For this thread. As a privileged process may, it does not set no_new_privs."""
     load, jump_if_equal, end, allow = 0x20, 0x15, 6, 0x7fff0000
-    rows = (load, 0, 0, 0), (jump_if_equal, 0, 1, call), (end, 0, 0, verdict), (end, 0, 0, allow)
+    rows = (load, 0, 0, 0), *(row for call in calls for row in ((jump_if_equal, 0, 1, call), (end, 0, 0, verdict))), (end, 0, 0, allow)
     code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *row) for row in rows))
     assert libc.prctl(22, 2, struct.pack('HP', len(rows), ctypes.addressof(code)), 0, 0) == 0  # PR_SET_SECCOMP
 def error_of_yield():
     return libc.sched_yield() and ctypes.get_errno()
+def error_of_priority():
+    return libc.sched_get_priority_max(os.SCHED_FIFO) != 99 and ctypes.get_errno()
+def error_of_mempolicy():
+    return libc.syscall(239, None, None, None, None, None) < 0 and ctypes.get_errno() == 1
+def in_child(work):
+    return os.waitpid(os.fork() or os._exit(work()), 0)[1]
+def in_thread(work):
+    return concurrent.futures.ThreadPoolExecutor().submit(work).result()
 def no_core():
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 '''
 
 
-def install_node_filter() -> None:
-    """It refuses sched_yield(), as that of a container refuses other calls."""
+def install_node_filter(verdict: int = RET_ERRNO | errno.EPERM, *calls: int) -> None:
+    """It refuses a few calls, as that of a container refuses others."""
     functions: dict = {}
     exec(GUEST, functions)
-    functions['install_filter'](SYS_SCHED_YIELD, RET_ERRNO | errno.EPERM)
+    functions['install_filter'](calls or (SYS_SCHED_YIELD, SYS_SCHED_GET_PRIORITY_MAX, SYS_GET_MEMPOLICY), verdict)
 
 
 @contextlib.contextmanager
-def filtered_yard() -> Iterator[Yard]:
+def filtered_yard(*rule: int) -> Iterator[Yard]:
     """Its helpers have the node's filter. Our programs do not, as if they had entered by nsenter."""
     def start() -> Yard:
-        install_node_filter()
+        install_node_filter(*rule)
         return promises.start_yard()
 
     with concurrent.futures.ThreadPoolExecutor(1) as thread, contextlib.closing(thread.submit(start).result()) as y:
@@ -57,19 +63,25 @@ def filtered_yard() -> Iterator[Yard]:
 
 
 def filter_of_host(_: Yard) -> None:
-    """A call that the host makes itself meets the host's filter."""
-    with filtered_yard() as y, known_cases.guest(y, GUEST, 'home') as g:
-        as_at_home(g('error_of_yield()'), 0)
-        g.move('h1')
-        as_documented(g('error_of_yield()'), errno.EPERM)
-        g.move('home')
-        as_at_home(g('error_of_yield()'), 0)
+    """A call that the host's filter refuses is made at home, whether the host would make it itself or forward it."""
+    with filtered_yard() as y:
+        for call in 'error_of_yield()', 'error_of_priority()', 'error_of_mempolicy()', 'in_child(error_of_yield)', 'in_thread(error_of_priority)':
+            with known_cases.guest(y, GUEST, 'h1') as g:
+                assert g('os.getppid()') and g.has_stayed()
+                as_at_home(g(call), 0)
+
+
+def filter_that_kills(_: Yard) -> None:
+    """No call can be saved from such a filter, so its host takes no guests."""
+    with filtered_yard(RET_KILL_PROCESS, SYS_ACCT) as y, known_cases.guest(y, GUEST, 'home') as g:
+        r, _, _, _, why = y.move(g.p.pid, 'h1')
+        assert r < 0 and 'would kill a guest' in why, why
 
 
 def end_after_move(y: Yard) -> int:
     """Of a process whose filter forbids a call that it does not make, but a move does."""
     with known_cases.guest(y, GUEST, 'home') as g:
-        g(f'no_core(), install_filter({SYS_MMAP}, {RET_KILL_PROCESS})')
+        g(f'no_core(), install_filter([{SYS_MMAP}], {RET_KILL_PROCESS})')
         y.move(g.p.pid, 'h1')
         g.ask.close()
         return g.p.finish(y.pump)[0]
@@ -82,26 +94,6 @@ def overlooked_filter(y: Yard) -> None:
         as_documented(end_after_move(filtered), -signal.SIGSYS)
 
 
-def stopped_shepherd(y: Yard) -> None:
-    """The shepherd is a process of the user's. After both were stopped, SIGCONT to the job alone is not enough."""
-    with known_cases.guest(y, GUEST, 'h1', user=NOBODY) as g:
-        shepherd = y.helpers(g.p.pid)[0]
-        with open(f'/proc/{shepherd}/status') as f:
-            as_documented([line.split()[1] for line in f if line.startswith('Uid:')], [str(NOBODY)])
-        g('0')
-        for pid in shepherd, g.p.pid:
-            os.kill(pid, signal.SIGSTOP)
-        try:
-            promises.wait_until('the shepherd is stopped', lambda: '(stopped)' in promises.state(shepherd), 60, y.pump)
-            promises.wait_until('the deputy waits for it', lambda: '(tracing stop)' in promises.state(g.p.pid), 60, y.pump)
-            os.kill(g.p.pid, signal.SIGCONT)
-            g.begin('1 + 1')
-            as_documented(('(tracing stop)' in promises.state(g.p.pid), select.select([g.say], [], [], 0)[0]), (True, []))
-        finally:
-            os.kill(shepherd, signal.SIGCONT)
-        as_at_home(g.end(), 2)
-
-
 # A node's filter is also that of its first process. Ours gets it once it has made the test, which so has none.
 os.register_at_fork(after_in_parent=lambda: os.getpid() == 1 and install_node_filter())
-known_cases.main(filter_of_host, overlooked_filter, stopped_shepherd)
+known_cases.main(filter_of_host, filter_that_kills, overlooked_filter)
