@@ -128,6 +128,12 @@ static int forward_signal(struct guest_thread *g, const struct seccomp_notif *re
 	return sysc_aborts((unsigned)req->data.nr, call_args(req)) ? send_last_call(g, req) : send_call(g, req);
 }
 
+/* The child of posix_spawn() is about to execute a program. At home, it could not tell its parent of an error. */
+static int forward_policy(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	return g->a->family->shares ? send_call(g, req) : CALL_PASSES;
+}
+
 static int forward_map(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	int r = fork_lock_wait(g, req);
@@ -172,6 +178,7 @@ static const struct handler {
     [SYSC_IS_SIGMASK] = {.serve = mask_call},
     [SYSC_IS_SIGRETURN] = {.serve = signal_return, .finish = finish_sigreturn},
     [SYSC_IS_SEND_SIGNAL] = {.forward = forward_signal},
+    [SYSC_IS_SET_POLICY] = {.forward = forward_policy},
     [SYSC_IS_MAP] = {.forward = forward_map, .finish = agent_map_end},
     [SYSC_IS_BARRIER] = {.forward = barriers_call, .finish = finish_barrier},
     [SYSC_IS_EPOLL_WAIT] = {.finish = loans_finish_wait},

@@ -52,6 +52,7 @@ enum sysc_meaning {
 	SYSC_IS_EXIT_PROCESS,
 	SYSC_IS_SET_TID_ADDRESS,
 	SYSC_IS_SET_UID,
+	SYSC_IS_SET_POLICY, /* chooses another scheduling policy than the normal one */
 	SYSC_IS_WAIT_CHILD,
 	SYSC_IS_SIGACTION,
 	SYSC_IS_SIGMASK,

@@ -36,9 +36,15 @@ def beside(work):
 def result():
     thread.join()
     return results[0]
-def spawn_nothing():
-    """sched_setparam() brings the child home before its execve() fails."""
-    try: pid = os.posix_spawn('/no/such/program', ['program'], {}, scheduler=(None, os.sched_param(0)))
+def spawn(program, policy, priority):
+    try: pid = os.posix_spawn(program, ['sleep', '600'], {}, scheduler=(policy, os.sched_param(priority)))
+    except OSError as e: return 'error', e.errno
+    policy = os.sched_getscheduler(pid)
+    os.kill(pid, 9)
+    return policy, os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+def spawn_too_long():
+    """Only home makes an execve() with such a path."""
+    try: pid = os.posix_spawn('/' * 5000, ['program'], {})
     except OSError as e: return 'error', e.errno
     return 'status', os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 def begin_poll(n):
@@ -96,8 +102,17 @@ def disturbed(y: Yard, place: str, begin: str, call: int, end: str) -> object:
 
 def vfork_child(y: Yard) -> None:
     """The child of posix_spawn() tells its parent of an error by a store."""
-    as_at_home(answer(y, 'home', 'spawn_nothing()'), ('error', errno.ENOENT))
-    as_documented(answer(y, 'h1', 'spawn_nothing()'), ('status', 127))
+    as_at_home(answer(y, 'home', 'spawn_too_long()'), ('error', errno.ENAMETOOLONG))
+    as_documented(answer(y, 'h1', 'spawn_too_long()'), ('status', 127))
+
+
+def spawn_with_scheduler(y: Yard) -> None:
+    """The child stays with its parent, which so learns of each error."""
+    policies = (None, 0), (None, 1), (os.SCHED_OTHER, 0), (os.SCHED_BATCH, 0), (os.SCHED_IDLE, 0), (os.SCHED_FIFO, 1), (os.SCHED_RR, 0)
+    spawns = f'[spawn(program, *policy) for program in ("/no/such/program", "/bin/sleep") for policy in {policies}]'
+    want = answer(y, 'home', spawns)
+    assert ('error', errno.ENOENT) in want and ('error', errno.EINVAL) in want, want
+    as_at_home(answer(y, 'h1', spawns), want)
 
 
 def read_only_buffer(y: Yard) -> None:
@@ -134,4 +149,4 @@ def negative_offset(y: Yard) -> None:
         as_documented(g.p.finish(y.pump)[0], -signal.SIGSEGV)
 
 
-known_cases.main(vfork_child, read_only_buffer, protected_meanwhile, large_poll, negative_offset)
+known_cases.main(vfork_child, spawn_with_scheduler, read_only_buffer, protected_meanwhile, large_poll, negative_offset)
