@@ -3,7 +3,7 @@ home_sources = files(
   'cache/answers.c', 'cache/attributes.c', 'cache/cache.c', 'cache/dentries.c',
   'checkpoint/checkpoint.c', 'checkpoint/disk.c', 'checkpoint/image_file.c', 'checkpoint/rollback.c', 'checkpoint/safety.c',
     'checkpoint/schedule.c',
-  'core/appends.c', 'core/buffers.c', 'core/calls.c', 'core/deputy.c', 'core/effects.c', 'core/end.c',
+  'core/absent.c', 'core/appends.c', 'core/buffers.c', 'core/calls.c', 'core/deputy.c', 'core/effects.c', 'core/end.c',
     'core/heartbeat.c', 'core/idmap.c', 'core/inputs.c', 'core/link.c', 'core/lookup.c', 'core/mailbox.c', 'core/partial_io.c', 'core/restart.c',
     'core/stats.c', 'core/timed_write.c', 'core/tty_notice.c', 'core/undo.c',
   'loan/channel_offers.c', 'loan/channel_reads.c', 'loan/channel_writes.c', 'loan/channels.c', 'loan/deferred.c', 'loan/descriptors.c',

@@ -32,6 +32,7 @@
 #include "shared_vm.h"
 #include "sparse.h"
 #include "uprobes.h"
+#include "watchers.h"
 
 static bool has_reason(const struct inspect *x, enum reason reason)
 {
@@ -625,6 +626,21 @@ static void check_vm_shared(struct inspect *x, pid_t pid, pid_t ppid)
 		add(x, REASON_VFORK, "it shares its memory with process %d", other);
 }
 
+/* The search takes milliseconds, so it is not repeated for a process that is frozen, and thus traced. */
+static void check_watchers(struct inspect *x, pid_t pid, pid_t ppid)
+{
+	pid_t profiler;
+
+	if (has_reason(x, REASON_TRACED))
+		return;
+	profiler = watchers_profiler(pid);
+	if (profiler)
+		add(x, REASON_WATCHED, "process %d profiles it, and would miss what it does on a host", profiler);
+	else if (watchers_old_glib(pid, ppid))
+		add(x, REASON_WATCHED,
+		    "its parent %d uses GLib 2.74 or 2.76, which may take a failure during a move for success", ppid);
+}
+
 /* 1: it has memory and descriptors to be looked at. */
 static int check_task(struct inspect *x, pid_t pid, pid_t *ret_ppid, struct err *e)
 {
@@ -712,6 +728,7 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	if (r < 0)
 		return r;
 	check_timed_waits(ret, pid);
+	check_watchers(ret, pid, ppid);
 	check_rings(ret, pid, maps);
 	alone = alone_with_memory(pid, maps, &ret->shares_with);
 	at_home_choose(pid, maps, alone);

@@ -6,10 +6,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include "base/fault.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "children.h"
 #include "io.h"
@@ -220,6 +222,22 @@ static pid_t do_kill(struct client *c, const struct order *o, struct err *e)
 	return (pid_t)o->pid;
 }
 
+static int check_continue(struct client *c, const struct order *o, struct err *e)
+{
+	struct proc_stat st;
+	bool exists = o->pid > 1 && o->pid <= INT32_MAX && proc_read_stat((pid_t)o->pid, &st) == 0;
+
+	return exists && strcmp(st.comm, SHEPHERD_COMM) == 0
+		   ? 0
+		   : err_set(e, -ESRCH, "%lld is no shepherd", (long long)o->pid);
+}
+
+static pid_t do_continue(struct client *c, const struct order *o, struct err *e)
+{
+	(void)kill((pid_t)o->pid, SIGCONT);
+	return (pid_t)o->pid;
+}
+
 static int decode_bound(struct order *o, const uint8_t *body, size_t n)
 {
 	struct wire_launch_bound m;
@@ -295,6 +313,7 @@ static const struct request {
     {WIRE_LAUNCH_OPENER, decode_opener, check_executor, do_opener},
     {WIRE_LAUNCH_HOOK, decode_hook, check_hook_of, do_hook},
     {WIRE_LAUNCH_KILL, decode_kill, check_kill, do_kill},
+    {WIRE_LAUNCH_CONTINUE, decode_kill, check_continue, do_continue}, /* it has the same fields */
     {WIRE_LAUNCH_BOUND, decode_bound, check_limit, do_limit},
     {WIRE_LAUNCH_CALLS, .question = count_calls},
 };

@@ -43,6 +43,7 @@
 #include "node/move/freezing.h"
 #include "node/move/helpers.h"
 #include "node/move/spilling.h"
+#include "node/move/stopped.h"
 #include "node/move/homecoming.h"
 #include "node/api/interface.h"
 #include "node/report/day.h"
@@ -190,6 +191,7 @@ static void on_second(void *arg)
 	absent_second(n);
 	members_second(n);
 	relink_second(n);
+	stopped_second(n);
 	leave_check(n);
 }
 

@@ -5,6 +5,7 @@
  * Promise: the call's arguments point to them. Must not: make the call, or answer it.
  */
 #include "buffers.h"
+#include "absent.h"
 #include "mailbox.h"
 
 #include <errno.h>
@@ -50,6 +51,15 @@ bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v)
 static bool has_scratch_in(const struct deputy *d, uint64_t start, uint64_t end)
 {
 	return d->scratch && start < d->scratch + d->scratch_size + IMAGE_PAGE && d->scratch < end;
+}
+
+bool buffers_overlap_scratch(const struct shepherd *s, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < s->threads_n; i++) {
+		if (has_scratch_in(s->threads[i], start, end))
+			return true;
+	}
+	return false;
 }
 
 static bool is_under_way(const struct deputy *d)
@@ -142,7 +152,10 @@ static bool place_at_home(struct deputy *d, const struct sysc_kept *p)
 		return true;
 	if (guest - MAILBOX_AT < mailbox_size(d->s) || is_shared(&d->s->maps, guest, guest + len))
 		return false;
-	if (p->in ? at > d->image_size || len > d->image_size - at : tracee_read_allowed(&d->t, guest, old, len) < 0)
+	if (p->in && (at > d->image_size || len > d->image_size - at))
+		return false;
+	absent_fill(guest, len);
+	if (!p->in && tracee_read_allowed(&d->t, guest, old, len) < 0)
 		return false;
 	if (tracee_write_allowed(&d->t, guest, p->in ? d->local + at : old, len) < 0)
 		return false;

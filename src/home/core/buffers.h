@@ -18,6 +18,7 @@ bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end);
 /* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
 int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
 bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v); /* of any deputy, and nothing else */
+bool buffers_overlap_scratch(const struct shepherd *s, uint64_t start, uint64_t end);
 /* Before the guest's own memory takes [start, end) in the deputy: does a call need scratch memory there? If none does,
  * it is forgotten, and the next call gets it somewhere else. */
 bool buffers_scratch_is_used(const struct shepherd *s, uint64_t start, uint64_t end);

@@ -22,6 +22,7 @@
 #include "deputy.h"
 #include "home/dispatch.h"
 #include "home/signal/actions.h"
+#include "absent.h"
 #include "buffers.h"
 #include "calls.h"
 #include "home/task/exec.h"
@@ -195,6 +196,15 @@ int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns)
 	return r;
 }
 
+int deputy_empty(struct deputy *d)
+{
+	int r = absent_prepare(d);
+
+	if (r == 0 && !d->s->postcopy->kept)
+		absent_protect(d->s);
+	return r < 0 ? r : deputy_drop_memory(d, &(uint64_t){0}, UINT64_MAX);
+}
+
 /* What the kernel would write into memory whenever the task is preempted. */
 static int drop_rseq(struct deputy *d)
 {
@@ -287,7 +297,7 @@ int deputy_make(struct shepherd *s, struct err *e)
 		d->scratch_size = 0;
 	}
 	if (r == 0)
-		r = deputy_drop_memory(s->threads[0], &(uint64_t){0}, UINT64_MAX);
+		r = deputy_empty(s->threads[0]);
 	/* Segments and flags of a task; the rest is set for each call. */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_get_regs(&s->threads[i]->t, &s->threads[i]->idle_regs);

@@ -143,6 +143,8 @@ int deputy_make(struct shepherd *s, struct err *e) _must_check_;
 /* This one stands, with all its signals blocked: drops every page that only the process has, but what a call is using
  * and what the guest has yet to get. It begins at the address *at. 1: the time is up, and *at is where to go on. */
 int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns) _must_check_;
+/* Drops it all at once, and makes it unreadable. The conditions of absent_prepare() apply. */
+int deputy_empty(struct deputy *d) _must_check_;
 /* A deputy that is in no call stands, with all its signals blocked, for calls of ours; and goes back to what it did.
  * NULL: it failed, or there is none at the moment (*ret_error: 0); as soon as there is, deputy_is_free() is called. */
 struct deputy *deputy_borrow(struct shepherd *s, int *ret_error);

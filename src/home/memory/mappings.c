@@ -79,6 +79,8 @@ const struct image_maps *mappings_now(struct shepherd *s, struct err *e)
 		maps_release(&now);
 		return NULL;
 	}
+	for (size_t i = 0; i < now.n; i++) /* That flag is ours: core/absent.c. */
+		now.v[i].flags &= ~(uint32_t)VMA_UFFD;
 	s->mappings->maps = now;
 	return &s->mappings->maps;
 }

@@ -14,6 +14,7 @@
 #include "home/loan/late_errors.h"
 #include "home/memory/mappings.h"
 #include "retry.h"
+#include "home/core/absent.h"
 #include "home/core/calls.h"
 #include "home/time/coarse_clock.h"
 #include "home/core/deputy.h"
@@ -254,6 +255,7 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 {
 	int r = spill_refuse_home(s, e);
 
+	absent_end();
 	if (r == 0)
 		r = tracee_mask_all(main_tracee(s));
 	if (r == 0)

@@ -53,6 +53,7 @@
 #include "image/pages.h"
 #include "image/shared_vm.h"
 #include "image/sparse.h"
+#include "image/watchers.h"
 #include "wire/direct.h"
 #include "wire/reasons.h"
 
@@ -560,6 +561,10 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 
 	if (r < 0)
 		return r;
+	if (order->automatic && watchers_leak_check(s->pid)) /* refuse_if_watched() leaves a gap */
+		return err_reason(e, REASON_WATCHED, -EBUSY,
+				  "process %d (%s) stays home: a move at its exit would fail LeakSanitizer's check",
+				  s->pid, s->facts.comm);
 	if (order->dry_run)
 		return shared_objects_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);

@@ -17,6 +17,7 @@
  * memory by mremap() waits for all of it.
  */
 #include "postcopy.h"
+#include "home/core/absent.h"
 #include "home/core/deputy.h"
 #include "home/task/exec.h"
 #include "home/core/heartbeat.h"
@@ -328,6 +329,8 @@ int postcopy_drop(struct shepherd *s)
 		turn = 0;
 		pause = NSEC_PER_SEC / 2;
 	}
+	if (!p->dropped.at && s->precopy->state == PRECOPY_NONE)
+		absent_protect(s);
 	r = deputy_drop_memory(d, &p->dropped.at, now + turn);
 	p->drop = r > 0;
 	p->dropped.ns = clock_mono_ns();

@@ -14,6 +14,7 @@
  */
 #include "precopy.h"
 #include "spill.h"
+#include "home/core/absent.h"
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "home/core/undo.h"
@@ -57,6 +58,7 @@ bool precopy_begin(struct shepherd *s)
 	    wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
 		return false;
 	s->precopy->state = PRECOPY_ASKED;
+	absent_end();
 	maps_release(&s->precopy->files); /* the host makes a new list */
 	if (!mappings_are_known(s))
 		mappings_read_soon(s);

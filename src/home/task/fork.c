@@ -14,6 +14,7 @@
  */
 #include "fork.h"
 #include "home/cache/cache.h"
+#include "home/core/absent.h"
 #include "home/core/buffers.h"
 #include "home/core/calls.h"
 #include "home/core/deputy.h"
@@ -98,6 +99,10 @@ static int let_go(struct shepherd *s)
 	struct deputy *d = s->threads[0];
 	int r = deputy_stop(d);
 
+	if (r == 0)
+		r = tracee_mask_all(&d->t);
+	if (r == 0) /* A stale copy of its maker's memory may be large, and postcopy_drop() takes that in steps. */
+		r = s->postcopy->drop || s->postcopy->kept ? absent_prepare(d) : deputy_empty(d);
 	d->unborn = false;
 	return r < 0 ? r : deputy_idle(d);
 }
@@ -182,6 +187,7 @@ static void forget_maker(struct shepherd *s, bool stale)
 	link_forget(take_ptr(s->link));
 	s->link_watch = NULL;
 	s->news = false;
+	absent_end();
 	mappings_forget(s);
 	next_host_forget(s);
 	orders_forget(s);

@@ -349,6 +349,11 @@ static void make_offer(struct move *m)
 
 /* ---- ORDERED -------------------------------------------------------------------------------------------------- */
 
+static bool is_automatic(enum move_cause cause)
+{
+	return cause != MOVE_BY_HAND && cause != MOVE_WISHED && cause != MOVE_KEEPER;
+}
+
 /* MOVE_MEMORY: an order to be where the process is. The shepherd says so when all of its memory is there, too. */
 static void order_shepherd(struct move *m, enum move_state state)
 {
@@ -366,6 +371,7 @@ static void order_shepherd(struct move *m, enum move_state state)
 				     .psk = {m->psk, m->psk_len},
 				     .deadline_ms = order_ms(m),
 				     .dry_run = m->dry_run,
+				     .automatic = is_automatic(m->cause),
 				     .cpu_us = m->t->away_cpu_us,
 				     .cpu_sys_us = m->t->away_cpu_sys_us};
 	struct err e = {0};
@@ -691,8 +697,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		return NULL;
 	if ((cause == MOVE_PLACED || cause == MOVE_BALANCE) && !dry_run && vacancies_allow(t, to, e) < 0)
 		return NULL;
-	if (!home && !disk && !t->host[0] && cause != MOVE_BY_HAND && cause != MOVE_WISHED && cause != MOVE_KEEPER &&
-	    shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
+	if (!home && !disk && !t->host[0] && is_automatic(cause) && shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
 	if (!home && !disk) {
 		p = move_connect(n, to, e);

@@ -186,13 +186,14 @@ def stored_by_second_proc(y: Yard, place: str) -> tuple[int, bytes]:
         os.mkdir(f'{g.dir}/proc')
         subprocess.run(['mount', '-t', 'proc', 'proc', f'{g.dir}/proc'], check=True)
         g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/proc'], check=True)
-        at = g('memory(b"old")')
+        at, _ = g('map_file("f", RW, PRIVATE)')
         go(g, place)
+        assert g(f'load({at})') == b'old'
         return g(f'store_by_proc("proc", {at}, b"new"), load({at})')
 
 
 def second_proc(y: Yard) -> None:
-    """There, self/mem is the deputy's."""
+    """There, self/mem is the deputy's, whose private mappings of files can be written."""
     as_at_home(stored_by_second_proc(y, 'home'), (3, b'new'))
     as_documented(stored_by_second_proc(y, 'h1'), (3, b'old'))
 
@@ -212,15 +213,24 @@ def unmapped_part(y: Yard) -> None:
 
 
 def read_from_home(y: Yard) -> None:
-    """/proc/PID/mem and process_vm_readv() show the real memory only once the process is back."""
-    with guest(y) as g:
-        at = g('memory(b"old")')
-        g.move('h1')
-        g(f'store({at}, b"new")')
-        as_documented([read(g.p.pid, at) in (b'old', bytes(3)) for read in (by_proc, by_call)], [True, True])
-        g.move('home')
-        g('0')
-        as_at_home([read(g.p.pid, at) for read in (by_proc, by_call)], [b'new', b'new'])
+    """/proc/PID/mem and process_vm_readv() fail while the process or its child is away, and show its memory once it is back."""
+    def reads(pid: int) -> list[bytes]:
+        return [read(pid, at) for read in (by_proc, by_call)]
+
+    for ballast in 0, 64 << 20:  # so much goes by post-copy, and comes home by pre-copy
+        with guest(y) as g:
+            at = g(f'globals().update(ballast=b"x" * {ballast}) or memory(b"old")')
+            g.move('h1')
+            g(f'store({at}, b"new")')
+            promises.wait_until('reads fail', lambda: reads(g.p.pid) == [b'', b''], 60, y.pump)
+            child = g('os.fork() or signal.pause()')
+            try:
+                promises.wait_until('those of its child fail', lambda: reads(child) == [b'', b''], 60, y.pump)
+                g.move('home')
+                g('0')
+                as_at_home(reads(g.p.pid), [b'new', b'new'])
+            finally:
+                g(f'os.kill({child}, 9), os.waitpid({child}, 0)')
 
 
 def write_lease(y: Yard) -> None:

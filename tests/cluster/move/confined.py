@@ -53,6 +53,19 @@ HOLDS = '''
 def enter(): held.append(call(%s))
 def leave(): os.close(held.pop())
 '''
+PERF_EVENT = '298, ctypes.create_string_buffer(struct.pack("IIQQQQQ", 1, 112, 0, 0, 0, 0, 0), 112), pid, -1, -1, 0'
+# The process is the child, and its parent holds that descriptor.
+WATCHED = '''
+(r, w), (r2, w2) = os.pipe(), os.pipe()
+if pid := os.fork():
+    os.close(w)
+    while os.read(r, 1):
+        os.close(held.pop()) if held else held.append(%s)
+        os.write(w2, b'.')
+    sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
+def enter(): os.write(w, b'+'); os.read(r2, 1)
+def leave(): enter()
+'''
 VDSO = '''
 lo, hi = [int(x, 16) for line in open('/proc/self/maps') if '[vdso]' in line for x in line.split()[0].split('-')]
 '''
@@ -346,6 +359,23 @@ if pid:
     sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 def enter(): os.write(w, b'+'); os.read(r2, 1)
 def leave(): os.write(w, b'-'); os.read(r2, 1)
+''',
+    ('watched', 'by the profiler that has started it', AT_HOME): WATCHED % f'call({PERF_EVENT})',
+    ('watched', 'by a parent with an old GLib', AT_HOME): '''
+with open('library', 'w+b', 0) as f:
+    f.write(b'pidfd_open(%i) failed with error: %s')
+    mapped(PAGE, R | 4, PRIVATE, f.fileno())
+''' + WATCHED % 'os.pidfd_open(pid)',
+    ('watched', 'by perf -p', AT_HOME): f'''
+import subprocess
+PERF = """import ctypes, struct, sys
+c = ctypes.CDLL(None)
+assert c.prctl(15, b'perf') == 0 and c.syscall({PERF_EVENT.replace('pid', 'int(sys.argv[2])')}) >= 0
+print(flush=True), sys.stdin.read()"""
+def enter():
+    held.append(subprocess.Popen([sys.executable, '-ISc', PERF, '-p', str(os.getpid())], stdin=-1, stdout=-1))
+    held[0].stdout.readline()
+def leave(): held.pop().communicate()
 ''',
     ('pid-namespace', '', AT_HOME): '''
 def enter():

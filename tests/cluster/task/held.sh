@@ -49,6 +49,20 @@ wait_for "all stand again" 30 all_stand
 printf xx >"$work/job/fifo" # the answers come meanwhile
 let_end job
 
+echo "# all of a user's processes are stopped, and only the job is continued"
+# shellcheck disable=SC2016 # expanded in the node
+start stopped n1 -u games sh -c 'exec head -n 1 <>"$0"' "$work/job/fifo"
+wait_for "it reads" 30 on n1 grep -qx head "/proc/$pid/comm"
+wait_for "it moves" 30 on n1 godwit migrate "$pid" n2
+# shellcheck disable=SC2016 # for awk
+shepherd=$(on n1 awk '/^TracerPid/ { print $2 }' "/proc/$pid/status")
+on n1 kill -STOP "$shepherd"
+wait_for "its shepherd is stopped" 30 on n1 grep -q '^State:.T' "/proc/$shepherd/status"
+on n1 kill -STOP "$pid"
+on n1 kill -CONT "$pid"
+echo line | tee "$work/stopped.want" >"$work/job/fifo"
+ended stopped
+
 echo "# an agent that waits for room on a dead link"
 writes='import os, sys
 with open(sys.argv[1] + "/f", "w+b", 0) as f:
