@@ -2,8 +2,12 @@
 /* See system_account.h. */
 #include "system_account.h"
 
+#include <errno.h>
+#include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "cleanup.h"
 #include "text.h"
@@ -50,4 +54,47 @@ bool is_system_account(uid_t uid)
 	    text_read("/usr/etc/login.defs", DEFS_MAX, &defs, &e) < 0)
 		return uid < UID_MIN_DEFAULT;
 	return uid < login_defs_uid_min(defs);
+}
+
+int check_roots_file(const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (*path != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return err_set(e, -ENOENT, "%.100s is no file", path);
+	if (st.st_uid != 0 || st.st_mode & (S_IWGRP | S_IWOTH))
+		return err_set(e, -EPERM, "%.100s is not root's, or others may write to it", path);
+	return 0;
+}
+
+int exec_allow_has(const char *user, uid_t uid, struct err *e)
+{
+	_cleanup_free_ char *text = NULL;
+	char *line, *name, *lines = NULL, *names = NULL, id[16];
+	struct err why = {0};
+
+	if (check_roots_file(EXEC_ALLOW_FILE, &why) < 0)
+		return why.code == -ENOENT ? 0 : err_set(e, -EPERM, "%s", why.text);
+	if (text_read(EXEC_ALLOW_FILE, DEFS_MAX, &text, &why) < 0)
+		return err_set(e, -EPERM, EXEC_ALLOW_FILE ": %s", why.text);
+	(void)snprintf(id, sizeof(id), "%u", uid);
+	for (line = strtok_r(text, "\n", &lines); line; line = strtok_r(NULL, "\n", &lines)) {
+		line[strcspn(line, "#")] = '\0';
+		for (name = strtok_r(line, " \t,", &names); name; name = strtok_r(NULL, " \t,", &names))
+			if (!strcmp(name, user) || !strcmp(name, id))
+				return 1;
+	}
+	return 0;
+}
+
+bool local_account_name(uid_t uid, char ret[static 65])
+{
+	_cleanup_fclose_ FILE *accounts = fopen("/etc/passwd", "re");
+	struct passwd entry, *found;
+	char text[4096];
+
+	while (accounts && fgetpwent_r(accounts, &entry, text, sizeof(text), &found) == 0)
+		if (entry.pw_uid == uid)
+			return snprintf(ret, 65, "%s", entry.pw_name) < 65;
+	return false;
 }

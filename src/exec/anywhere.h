@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Commands that can run on a node which has not got the caller's directory, because they do not look at it.
+ * Commands that can run on a named node which has not got the caller's directory, because they do not look at it.
  * Promise: whatever such a command looks for there after all is not found, rather than found in a wrong place.
  * Must not: guess about programs that the table does not have.
  */

@@ -34,7 +34,7 @@ struct command *command_find(const struct executor *x, uint32_t id)
 	return c;
 }
 
-/* With the keeper's socket everything ends that the command has left behind. */
+/* If the command still runs, it ends with the keeper's socket. */
 static void command_free(struct command *c)
 {
 	struct executor *x = c->executor;
@@ -367,25 +367,6 @@ static bool counts_input(char *const *given)
 	return given && *given && descriptor_scan(&d, *given) == 0 && d.kind == DESCRIPTOR_PIPE;
 }
 
-/* Words before the command's own: descriptors.h. -EPROTO */
-static int take_descriptors(struct keeper_start *s)
-{
-	char **end;
-
-	if (strcmp(s->argv[0], DESCRIPTORS_MARK) != 0)
-		return 0;
-	for (end = s->argv; *end && **end; end++)
-		;
-	if (!*end || !end[1])
-		return -EPROTO;
-	*end = NULL;
-	s->given = s->argv + 1;
-	s->argv = end + 1;
-	if (s->given < end && **s->given == '/')
-		s->far = *s->given++;
-	return 0;
-}
-
 /* Starts what was described; an error is told to the other end. */
 static void begin(struct executor *x, const struct wire_exec_start *m, struct keeper_start *s)
 {
@@ -393,8 +374,8 @@ static void begin(struct executor *x, const struct wire_exec_start *m, struct ke
 	struct err e = {0};
 	int r;
 
-	(void)snprintf(s->caller, sizeof(s->caller), "%s", x->caller);
-	(void)snprintf(s->run, sizeof(s->run), "%s", x->run);
+	(void)snprintf(s->view.node, sizeof(s->view.node), "%s", x->caller);
+	(void)snprintf(s->view.run, sizeof(s->view.run), "%s", x->run);
 	if (x->n_commands >= 2 * EXEC_COMMANDS_MAX || fault_point(FAULT_EXECUTOR_START) < 0) {
 		(void)err_reason(&e, REASON_BUSY, -EBUSY, "it executes too much already");
 		say_error(x, m->id, EXEC_ERROR_NODE, &e);
@@ -416,7 +397,7 @@ static void begin(struct executor *x, const struct wire_exec_start *m, struct ke
 int command_start(struct executor *x, const struct wire_exec_start *m)
 {
 	static struct keeper_start s; /* too big for comfort on a stack */
-	_cleanup_free_ char **argv = NULL, **env = NULL;
+	_cleanup_free_ char **argv = NULL, **env = NULL, **given = NULL;
 	struct err e = {0};
 	int r;
 
@@ -425,19 +406,24 @@ int command_start(struct executor *x, const struct wire_exec_start *m)
 				  .mask = m->mask & 0777,
 				  .nice = m->nice,
 				  .sync = m->sync,
+				  .abrupt = m->abrupt,
+				  .view.digest = m->view,
+				  .view.root_ns = m->root_ns,
 				  .fd = {-1, -1, -1}};
 	if (x->client || command_find(x, m->id) || !m->id || place_from_wire(&s.place, m) < 0 ||
-	    limits_from(s.limits, m->limits) < 0)
+	    limits_from(s.limits, m->limits) < 0 || wire_str_copy(s.view.top, sizeof(s.view.top), m->top) < 0 ||
+	    wire_str_copy(s.view.own, sizeof(s.view.own), m->own) < 0)
 		return -EPROTO;
 	r = words(m->argv, &argv);
 	if (r == 0)
 		r = words(m->env, &env);
+	if (r == 0)
+		r = words(m->given, &given);
 	if (r < 0 || !argv[0])
 		return r == -ENOMEM ? r : -EPROTO;
 	s.argv = argv;
 	s.env = env;
-	if (take_descriptors(&s) < 0)
-		return -EPROTO;
+	s.given = given;
 	if (m->patient && !x->patient)
 		link_be_patient(x->link, LINK_PATIENCE_NS);
 	x->patient |= m->patient;

@@ -75,7 +75,8 @@ int streams_watch(struct command *c) _must_check_; /* from now on they are serve
 void streams_drain(
     struct command *c); /* what it has written goes with what is sent next, as far as the caller has room */
 void streams_close(struct command *c);
-uint64_t streams_end_input(struct command *c); /* how many bytes of it were read */
+uint64_t
+streams_end_input(struct command *c); /* how many bytes of it were read; a terminal's unread keys are sent back */
 void streams_want_input(struct command *c); /* before it has begun */
 void streams_check_input(struct command *c); /* its end is told if nobody can read it */
 void streams_until_quiet(struct command *c); /* it has ended, or written since: waits for the end of its terminal */

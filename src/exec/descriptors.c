@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../base/cleanup.h"
 #include "../base/file.h"
+#include "../files/files.h"
 #include "far.h"
 #include "place.h"
 
@@ -23,8 +24,7 @@ static uint64_t ns_of(struct timespec t)
 	return (uint64_t)t.tv_sec * 1000000000ULL + (uint64_t)t.tv_nsec;
 }
 
-/* Devices that are the same on every machine: null, zero, full, random, urandom. */
-static bool is_common_device(uint64_t mode, uint64_t rdev)
+bool descriptor_is_common_device(uint64_t mode, uint64_t rdev)
 {
 	static const unsigned minors[] = {3, 5, 7, 8, 9};
 
@@ -47,7 +47,7 @@ int descriptor_look(struct descriptor *ret, int fd)
 	if (flags < 0 || fstat(fd, &st) < 0)
 		return -errno;
 	if (flags & O_PATH ||
-	    (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !is_common_device(st.st_mode, st.st_rdev)))
+	    (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !descriptor_is_common_device(st.st_mode, st.st_rdev)))
 		return -ENOTSUP;
 	if (fstatfs(fd, &fs) < 0)
 		return -errno;
@@ -130,7 +130,7 @@ bool descriptor_same(const struct descriptor *there, const struct descriptor *he
 	       (S_ISDIR(there->mode) || there->size == here->size);
 }
 
-int descriptor_open(const struct descriptor *d, struct err *e)
+int descriptor_open(const struct descriptor *d, const char *view_of, struct err *e)
 {
 	_cleanup_close_ int fd = -1;
 	struct descriptor here;
@@ -144,7 +144,7 @@ int descriptor_open(const struct descriptor *d, struct err *e)
 	if (r < 0)
 		return err_set(e, r, "descriptor %d is %.200s, which cannot be opened there: %s", d->number, d->path,
 			       strerror(-r));
-	if (!descriptor_same(d, &here))
+	if (!descriptor_same(d, &here) && !(view_of && here.ino == files_ino(view_of, d->dev, d->ino)))
 		return err_set(e, -EXDEV, "descriptor %d is %.200s, which is another file there", d->number, d->path);
 	if ((S_ISREG(d->mode) && lseek(fd, (off_t)d->offset, SEEK_SET) < 0) || fcntl(fd, F_SETFL, d->flags) < 0)
 		return err_set(e, -errno, "descriptor %d cannot be made as it was: %s", d->number, strerror(errno));

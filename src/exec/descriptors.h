@@ -4,9 +4,7 @@
  * Promise: a file is passed only when it is the same one there; a descriptor that the command needs is there, or the
  * command does not begin. Must not: create, empty or change a file.
  *
- * The caller says it in front of the command's words: DESCRIPTORS_MARK, a word for each descriptor, an empty word. No
- * program has that name, so that a node of version 0.1.0, which does not know this, refuses before it begins anything.
- * A first word that is a path is no descriptor, but the directory that has to be the caller's own (far.h).
+ * EXEC_START has a word for each descriptor.
  */
 #ifndef GODWIT_EXEC_DESCRIPTORS_H
 #define GODWIT_EXEC_DESCRIPTORS_H
@@ -16,7 +14,6 @@
 #include <stdio.h>
 #include "../base/err.h"
 
-#define DESCRIPTORS_MARK "/dev/null/descriptors"
 #define DESCRIPTORS_MAX 64 /* of one command */
 #define DESCRIPTORS_END 256 /* higher ones are not passed on */
 #define DESCRIPTOR_WORD (PATH_MAX + 400)
@@ -26,7 +23,7 @@
 
 /*
  * Where the command has left a file, its caller is to find it: of standard input EXEC_EXIT says it, of others an
- * EXEC_DATA of that descriptor before, whose bytes are the offset (u64).
+ * EXEC_DATA of that descriptor before, whose bytes say how far the offset has moved (i64).
  */
 enum descriptor_kind {
 	DESCRIPTOR_PIPE = 'p', /* only 0: what the command reads of it is counted, and told by EXEC_WINDOW */
@@ -38,18 +35,21 @@ struct descriptor {
 	int number;
 	enum descriptor_kind kind;
 	bool needed; /* without it the command is not to begin */
-	int same; /* SAME: as which. FILE: 0, or an earlier one that is the same open file; older nodes ignore that */
+	int same; /* SAME: as which. FILE: 0, or an earlier one that is the same open file */
 	int flags; /* FILE: of open(2), those that last */
 	uint64_t offset, mode, dev, ino, rdev, size, mtime_ns, ctime_ns, fs_type;
 	char boot[65], path[PATH_MAX]; /* path is empty when it has none */
 };
 
+/* Returns true for a device that is the same on every machine: null, zero, full, random, urandom. */
+bool descriptor_is_common_device(uint64_t mode, uint64_t rdev);
 /* What this process has open there. -errno: nothing that could be a FILE. */
 int descriptor_look(struct descriptor *ret, int fd) _must_check_;
 int descriptor_print(const struct descriptor *d, char word[static DESCRIPTOR_WORD]) _must_check_; /* -ENAMETOOLONG */
 int descriptor_scan(struct descriptor *ret, const char *word) _must_check_; /* -EPROTO */
-/* Opens here what was open there, at the same position. -errno with e: it is not here, or not the same. */
-int descriptor_open(const struct descriptor *d, struct err *e) _must_check_;
+/* Opens here what was open there, at the same position. -errno with e: it is not here, or not the same.
+ * view_of: the caller's node if this process is in a view of it, else nullptr. */
+int descriptor_open(const struct descriptor *d, const char *view_of, struct err *e) _must_check_;
 /* Opens a regular file of that node for reading, by the files of all nodes (godwit-files), at the same position.
  * -errno: they are not shown here, or it cannot be had there. */
 int descriptor_open_far(const struct descriptor *d, const char *node) _must_check_;

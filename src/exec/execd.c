@@ -23,6 +23,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/confinement.h"
 #include "../base/env.h"
 #include "../base/log.h"
 #include "../base/loop.h"
@@ -211,10 +212,17 @@ static int on_start(struct client *c, const struct wire_header *h, const uint8_t
 {
 	struct wire_exec_start m;
 	char node[NODE_MAX];
+	struct err e = {};
 
 	if (c->state != CLIENT_NEW || wire_exec_start_decode(&m, body, h->length) < 0 ||
 	    wire_str_copy(node, sizeof(node), m.node) < 0 || !*node)
 		return -EPROTO;
+	/* The daemon has judged only the caller that has opened the link. */
+	if (confinement_check_neighbour(c->f.fd, &e) < 0) {
+		e.reason = REASON_USER;
+		client_fail(c, EXEC_ERROR_NODE, &e);
+		return 0;
+	}
 	if (buf_append(&c->start, body - WIRE_HEADER_SIZE, WIRE_HEADER_SIZE + (size_t)h->length) < 0)
 		return -ENOMEM;
 	for (struct line *l = c->broker->lines, *next; l; l = next) {
@@ -671,10 +679,14 @@ static int begin(struct broker *b)
 	(void)sigaddset(&set, SIGTERM);
 	if (loop_new(&b->loop) < 0 || loop_add_signals(b->loop, &set, on_signal, b) < 0)
 		return -ENOMEM;
+	/* Callers examine the process that has last called listen(). */
+	(void)listen(LISTEN_FD, SOMAXCONN);
 	b->listening = loop_add_fd(b->loop, LISTEN_FD, EPOLLIN, accept_client, b);
 	b->idle_ns = EXEC_IDLE_NS;
 	idle_if_empty(b);
-	if (broker_count() > BROKERS_MOST + 1) /* as when each command has other limits */
+	/* There are too many when each command has other limits. A confined broker only blocks the name of a useful
+	 * one. */
+	if (broker_count() > BROKERS_MOST + 1 || confinement_check(getpid(), 1, &(struct err){}) == -EPERM)
 		b->idle_ns = SPARE_IDLE_NS;
 	return b->listening ? 0 : -ENOMEM;
 }

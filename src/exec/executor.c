@@ -43,7 +43,6 @@
 #define MESSAGE_MAX 4096
 #define KEY_NS (5 * NSEC_PER_SEC)
 #define LINK_NS (15 * NSEC_PER_SEC)
-#define STALL_NS NSEC_PER_SEC
 #define HANDSHAKE_NS (5 * NSEC_PER_SEC)
 /* To fork ahead takes CPU time from what runs, so it waits for the end of a short command, and for the caller to be
  * told. */
@@ -95,14 +94,12 @@ static void say_alive(struct executor *x)
 static void link_event(void *arg, int fd, uint32_t events);
 
 /* After a stall, as of a frozen machine, the caller may have told its programs that their questions have failed. They
- * may have written anew by another executor. A caller of version 0.1.1 waits only seconds, and then resets the link. */
+ * may have written anew by another executor. */
 static void end_if_given_up(void *arg)
 {
 	const struct executor *x = arg;
 
-	if (x->files_patience_ns
-		? clock_boot_ns() > x->heard_boot_ns + x->files_patience_ns + FILES_EXECUTOR_MORE_NS
-		: clock_mono_ns() > x->heard_ns + STALL_NS && sock_wait(link_fd(x->link), POLLHUP, 0) > 0)
+	if (x->files_patience_ns && clock_boot_ns() > x->heard_boot_ns + x->files_patience_ns + FILES_EXECUTOR_MORE_NS)
 		end("the caller's node has been silent for too long");
 }
 
@@ -164,6 +161,30 @@ static int on_ping(struct executor *x, const struct wire_exec_ping *m)
 	return 0;
 }
 
+/* ---- the account ------------------------------------------------------------------------------------------------ */
+
+static void take_no_more_commands(struct executor *x)
+{
+	struct wire_exec_going m = {.id = 0};
+
+	if (x->daemon < 0)
+		return;
+	loop_remove(take_ptr(x->daemon_watch));
+	(void)close(take_fd(&x->daemon));
+	(void)!wire_exec_going_encode(&m, link_out(x->link));
+	executor_flush(x);
+}
+
+/* Commands that run go on, as in a login. The next executor tells the caller why it is refused. */
+static void check_account(struct executor *x)
+{
+	if (login_is_open(&x->login))
+		return;
+	if (x->serve)
+		end("the account has been closed");
+	take_no_more_commands(x);
+}
+
 /* ---- what comes ------------------------------------------------------------------------------------------------- */
 
 #define ON(NAME, name, call)                                                             \
@@ -175,6 +196,8 @@ static int on_ping(struct executor *x, const struct wire_exec_ping *m)
 
 static int frame(struct executor *x, const struct wire_header *h, const uint8_t *body)
 {
+	if (h->type == WIRE_EXEC_START || h->type == WIRE_FILES_ASK)
+		check_account(x);
 	switch (h->type) {
 		ON(EXEC_START, exec_start, command_start(x, &m))
 		ON(FILES_ASK, files_ask, serve_files(x) < 0 ? -EPROTO : serve_ask(x->serve, &m))
@@ -255,7 +278,6 @@ static void pulse(void *arg)
 static void daemon_event(void *arg, int fd, uint32_t events)
 {
 	struct executor *x = arg;
-	struct wire_exec_going m = {.id = 0};
 	uint8_t msg[MESSAGE_MAX];
 	int connection = -1;
 
@@ -264,10 +286,7 @@ static void daemon_event(void *arg, int fd, uint32_t events)
 		loop_set_deadline(x->pulse, 0);
 		return;
 	}
-	loop_remove(take_ptr(x->daemon_watch));
-	(void)close(take_fd(&x->daemon));
-	(void)!wire_exec_going_encode(&m, link_out(x->link));
-	executor_flush(x);
+	take_no_more_commands(x);
 }
 
 /* ---- keepers ---------------------------------------------------------------------------------------------------- */
@@ -297,6 +316,8 @@ static int start_maker(struct executor *x, struct err *e)
 	if (r < 0)
 		return err_reason(e, REASON_INTERNAL, r, "no command can be started: %s", strerror(-r));
 	x->keepers[x->n_keepers++] = x->maker.pid;
+	if (x->login.pid)
+		x->keepers[x->n_keepers++] = x->login.pid;
 	return 0;
 }
 
@@ -332,6 +353,10 @@ int executor_keeper(struct executor *x, const struct keeper_start *s, struct kee
 {
 	int r = -EPIPE;
 
+	if (!s->view.digest) /* In a view, /dev/shm is the caller's. */
+		login_open_session(&x->login);
+	if (x->next.pid && x->next.view && x->next.view != keeper_view_key(s))
+		keeper_close(&x->next);
 	*ret = x->next;
 	x->next.pid = 0;
 	if (ret->pid)
@@ -384,18 +409,26 @@ static void on_signal(void *arg, int signo)
 
 /* ---- start ------------------------------------------------------------------------------------------------------ */
 
-/* Of root's rights one stays until a command is executed: leases on files of others that the user may read
- * (src/files/serve.h). Without it they are only read anew each time. */
-static void keep_lease(void)
+/* Of root's rights, one stays until a command is executed: leases on files of others that the user may read
+ * (src/files/serve.h). Without it they are only read anew each time. The other is for the maker of keepers alone. */
+static int keep_capabilities(bool mounts)
 {
 	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
-	const struct __user_cap_data_struct data[2] = {{.effective = 1U << CAP_LEASE, .permitted = 1U << CAP_LEASE}};
+	struct __user_cap_data_struct data[2] = {};
+	uint32_t wanted = 1U << CAP_LEASE | (mounts ? 1U << CAP_SYS_ADMIN : 0);
 
-	(void)syscall(SYS_capset, &head, data);
+	if (geteuid() == 0)
+		return 0;
+	if (syscall(SYS_capget, &head, data) < 0)
+		return -errno;
+	wanted &= data[0].permitted;
+	data[0] = (struct __user_cap_data_struct){.effective = wanted, .permitted = wanted};
+	data[1] = (struct __user_cap_data_struct){};
+	return syscall(SYS_capset, &head, data) < 0 ? -errno : 0;
 }
 
 /* From root to the user, for good. */
-static int become_user(const struct orders *o, struct err *e)
+static int become_user(const struct orders *o, struct login *login, struct err *e)
 {
 	const struct passwd *pw = getpwnam(o->user);
 
@@ -407,13 +440,13 @@ static int become_user(const struct orders *o, struct err *e)
 				  pw->pw_uid, o->uid);
 	if (geteuid() != 0)
 		return geteuid() == o->uid ? 0 : err_reason(e, REASON_USER, -EPERM, "only root can become %s", o->user);
+	if (login_start(login, o->user, e) < 0)
+		return e->code;
 	(void)prctl(PR_SET_KEEPCAPS, o->uid != 0);
 	if (initgroups(o->user, pw->pw_gid) < 0 || setresgid(pw->pw_gid, pw->pw_gid, pw->pw_gid) < 0 ||
-	    setresuid(o->uid, o->uid, o->uid) < 0)
+	    setresuid(o->uid, o->uid, o->uid) < 0 || keep_capabilities(true) < 0)
 		return err_reason(e, REASON_INTERNAL, -errno, "cannot become the user %s: %s", o->user,
 				  strerror(errno));
-	if (o->uid != 0)
-		keep_lease();
 	return 0;
 }
 
@@ -542,9 +575,11 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	lease_gate_connect(o.run);
-	r = become_user(&o, &hello);
+	r = become_user(&o, &x.login, &hello);
 	if (r == 0)
 		r = start_maker(&x, &hello);
+	if (keep_capabilities(false) < 0)
+		return 1;
 	if (say_hello(x.daemon, &o, &hello) < 0 || r < 0)
 		return 1;
 	x.run = o.run;

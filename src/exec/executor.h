@@ -14,6 +14,7 @@
 #include "../wire/wire.h"
 #include "exec.h"
 #include "keeper.h"
+#include "login.h"
 
 struct command;
 
@@ -27,6 +28,7 @@ struct executor {
 	unsigned n_commands;
 	pid_t *keepers; /* that have not been waited for */
 	size_t n_keepers, cap_keepers;
+	struct login login;
 	struct keeper_maker maker;
 	struct keeper next; /* without a command: for the one that comes next */
 	struct loop_watch *ahead; /* time to fork it */
@@ -38,7 +40,7 @@ struct executor {
 	bool patient; /* as its commands say: EXEC_START */
 	bool paused; /* its command has stopped, and it with that: it says nothing; TCP's keepalive finds it gone */
 	struct serve *serve; /* NULL: no file was asked for */
-	uint64_t files_patience_ns; /* as the first ping has said; 0: the caller waits for no outage */
+	uint64_t files_patience_ns; /* as the first ping has said; 0: the link is not for files */
 	uint64_t heard_boot_ns; /* heard_ns by the clock that counts a suspend */
 	struct err over; /* why the link has ended, while files are served */
 	bool full; /* more waits for the link than EXEC_BACKLOG: outputs are not read */

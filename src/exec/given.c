@@ -17,6 +17,11 @@
 #include "input.h"
 #include "turns.h"
 
+/* Scripts use the descriptors below this one. Higher ones are mostly what editors and terminals have left open. */
+constexpr int SCRIPTS_END = 16;
+
+#define SHARED_INPUT "others may read the command's input meanwhile (give it an input of its own, or use --no-stdin)"
+
 bool given_same_file(int a, int b)
 {
 	struct stat x, y;
@@ -66,19 +71,27 @@ static bool is_ours(int fd)
 	return !parent_has(fd) && !holds_lock(fd);
 }
 
-/* Another node would write at an offset of its own, and so over what others write meanwhile. */
-static bool shares_offset(const struct descriptor *d)
+/* Another node has an offset of its own. It would write over what others write meanwhile, and read what they read.
+ * Unless the check is strict, readers may go while no rival is in sight, as a clash is noticed when they end. */
+static int check_offset(const struct descriptor *d, bool strict, struct err *e)
 {
-	return S_ISREG(d->mode) && (d->flags & O_ACCMODE) != O_RDONLY && !(d->flags & O_APPEND) &&
-	       parent_has(d->number) && !turns_others_wait(d->number);
-}
+	bool reads = (d->flags & O_ACCMODE) != O_WRONLY,
+	     overwrites = (d->flags & O_ACCMODE) != O_RDONLY && !(d->flags & O_APPEND);
+	int fd = d->number;
 
-int given_explain_shared(int fd, struct err *e)
-{
-	return err_set(e, -EBUSY,
-		       "descriptor %d of the command is a file that others may write meanwhile, and another node would "
-		       "overwrite that (open it with %d>>FILE, or close it with %d>&-)",
-		       fd, fd, fd);
+	if (!S_ISREG(d->mode) || !(reads || overwrites) || !turns_parent_has(fd))
+		return 0;
+	if (!d->needed && (holds_lock(fd) || !(strict || overwrites)))
+		return 0;
+	if (strict || overwrites || fd ? turns_others_wait(fd) : !turns_has_rival(fd))
+		return 0;
+	if (!fd)
+		return err_set(e, -EBUSY, SHARED_INPUT);
+	return err_set(
+	    e, -EBUSY,
+	    "descriptor %d of the command is a file that others may use meanwhile, at an offset that another node "
+	    "cannot share (open it for this command alone, append with %d>>FILE, or close it with %d>&-)",
+	    fd, fd, fd);
 }
 
 /* The descriptor of `flock [OPTION]... NUMBER`, or NULL. Its lock would end with the command. */
@@ -120,7 +133,7 @@ static int add(struct given *g, size_t *n, const struct descriptor *d)
 	return r;
 }
 
-static int add_input(struct given *g, size_t *n)
+static int add_input(struct given *g, size_t *n, bool strict, struct err *e)
 {
 	static struct descriptor d;
 	struct stat st;
@@ -128,10 +141,22 @@ static int add_input(struct given *g, size_t *n)
 	if (fstat(0, &st) < 0)
 		return 0;
 	if (input_can_be_counted()) {
+		if (strict && turns_parent_has(0) && turns_has_rival(0))
+			return err_set(e, -EBUSY, SHARED_INPUT);
 		d = (struct descriptor){.number = 0, .kind = DESCRIPTOR_PIPE};
 		return add(g, n, &d);
 	}
-	return S_ISREG(st.st_mode) && descriptor_look(&d, 0) == 0 ? add(g, n, &d) : 0;
+	if (S_ISSOCK(st.st_mode))
+		return err_set(e, -ENOTSUP,
+			       "the command's input is a socket with messages, which another node cannot have (use a "
+			       "pipe, or --no-stdin)");
+	if (!S_ISREG(st.st_mode) || descriptor_look(&d, 0) < 0)
+		return 0;
+	d.needed = true;
+	if (check_offset(&d, strict, e) < 0)
+		return e->code;
+	d.needed = false; /* It can also come as a stream. */
+	return add(g, n, &d);
 }
 
 /* Which of 0, 1 and 2 is the same open file, or -1. */
@@ -153,7 +178,7 @@ static int like_another(int fd)
 	return 0;
 }
 
-static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *const argv[], struct err *e)
+static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *const argv[], bool strict, struct err *e)
 {
 	static struct descriptor d;
 	bool needed = is_named(fd, argv) || is_ours(fd);
@@ -168,22 +193,24 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 		d.same = like_another(fd);
 	}
 	d.needed = needed;
-	g->needed |= needed;
 	g->unsure |= !needed && same < 0;
-	if (r == 0 && same < 0 && shares_offset(&d) && (needed || !holds_lock(fd)))
-		g->shared = fd;
+	if (r == 0 && same < 0 && check_offset(&d, strict, e) < 0)
+		return e->code;
+	d.needed |= strict;
 	if (r == 0 && fd < DESCRIPTORS_END && *n < DESCRIPTORS_MAX)
 		r = add(g, n, &d);
 	else if (r == 0)
 		r = -EMFILE;
-	if (r == 0 || !needed)
+	if (r == 0 || !d.needed)
 		return 0;
 	if (r == -EMFILE)
 		return err_set(e, r,
 			       "descriptor %d of the command is not passed on: only %d are, with numbers below %d", fd,
 			       DESCRIPTORS_MAX, DESCRIPTORS_END);
-	return err_set(e, r, "descriptor %d of the command is %s of this node, which another one cannot have", fd,
-		       what_is(fd));
+	return err_set(e, r,
+		       "descriptor %d of the command is %s of this node, which another one cannot have (if the command "
+		       "does not need it, close it with %d>&-)",
+		       fd, what_is(fd), fd);
 }
 
 void given_release(struct given *g)
@@ -193,7 +220,7 @@ void given_release(struct given *g)
 	free(take_ptr(g->words));
 }
 
-int given_find(struct given *ret, unsigned open, bool input, char *const argv[], struct err *e)
+int given_find(struct given *ret, unsigned open, bool input, char *const argv[], bool strict, struct err *e)
 {
 	_cleanup_closedir_ DIR *dir = opendir("/proc/self/fd");
 	const struct dirent *de;
@@ -206,12 +233,12 @@ int given_find(struct given *ret, unsigned open, bool input, char *const argv[],
 	if (locked_for_caller(argv))
 		return err_set(e, -EBUSY, "flock can lock descriptor %s for its caller only on this node",
 			       locked_for_caller(argv));
-	r = input ? add_input(ret, &n) : 0;
+	r = input ? add_input(ret, &n, strict, e) : 0;
 	while (r == 0 && dir && (de = readdir(dir))) {
 		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, NULL, 10);
 		/* What we have opened ourselves closes when a program is executed, so nobody gave it to us. */
 		if (fd > 2 && !(fcntl(fd, F_GETFD) & FD_CLOEXEC))
-			r = add_one(ret, &n, open, fd, argv, e);
+			r = add_one(ret, &n, open, fd, argv, strict && fd < SCRIPTS_END, e);
 	}
 	if (!n)
 		given_release(ret);

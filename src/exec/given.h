@@ -11,16 +11,13 @@
 
 struct given {
 	char **words; /* with a NULL at the end; NULL: there are none */
-	bool needed; /* some of these, or the command is not to begin */
 	bool unsure; /* the command may lack some, which it did not seem to need */
-	int shared; /* a file that others may write at the same offset, and not just a lock; 0: there is none */
 };
 
-/* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream. argv: the command. -errno with e: it needs
- * what another node cannot have. */
-int given_find(struct given *ret, unsigned open, bool input, char *const argv[], struct err *e) _must_check_;
-/* Why a command with given.shared had better run here. Returns -errno. */
-int given_explain_shared(int fd, struct err *e);
+/* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream. argv: the command. strict: any doubt
+ * counts, as the command may as well run here. -errno with e: it needs what another node cannot have. */
+int given_find(struct given *ret, unsigned open, bool input, char *const argv[], bool strict,
+	       struct err *e) _must_check_;
 void given_release(struct given *g);
 bool given_same_file(int a, int b); /* the same open file, or the same pipe or terminal */
 

@@ -197,11 +197,26 @@ int input_used(struct input *in, uint64_t n, struct err *e)
 	return 0;
 }
 
+int input_advance(int fd, int64_t start, int64_t distance, struct err *e)
+{
+	/* The kernel moves the offset in one step, so of two commands that end together the second one notices. */
+	off_t now = lseek(fd, distance, SEEK_CUR);
+
+	if (now == start + distance)
+		return 0;
+	if (now >= 0)
+		(void)lseek(fd, -distance, SEEK_CUR);
+	return err_reason(e, REASON_INTERNAL, -EBUSY,
+			  "others have used descriptor %d meanwhile, so the command has had the same part of the file: "
+			  "open it for this command alone",
+			  fd);
+}
+
 int input_end(struct input *in, uint64_t used, struct err *e)
 {
 	uint64_t taken = in->sent - in->ahead.len;
 
-	if (in->start >= 0 && used)
-		(void)lseek(0, in->start + (off_t)used, SEEK_SET);
+	if (in->start >= 0 && used && input_advance(0, in->start, (int64_t)used, e) < 0)
+		return e->code;
 	return in->events >= 0 && used > taken ? input_used(in, used - taken, e) : 0;
 }

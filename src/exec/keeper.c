@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,6 +16,8 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -28,7 +31,6 @@
 #include "broker.h"
 #include "descriptors.h"
 #include "exec.h"
-#include "far.h"
 #include "fresh.h"
 
 #define KILL_NS (5 * NSEC_PER_SEC) /* for what cannot be killed at once, or not at all */
@@ -38,8 +40,11 @@ struct life {
 	int signals;
 	pid_t main; /* 0 once it has ended */
 	pid_t group;
-	bool relay, sync, tty, far; /* see keeper_start */
-	const char *run; /* the same */
+	bool relay, sync, tty, abrupt; /* see keeper_start */
+	bool served; /* it has had a command */
+	struct view view; /* of all its commands */
+	int far; /* in a view, the caller's root in /mfs; else -1 */
+	char run[108]; /* a path to the daemon's directory, also from a view */
 	uint64_t begun_ns; /* of settle_now_ns() */
 	pid_t syncing; /* the command has ended; what it has written is being brought to the server */
 	struct keeper_note ended; /* told then */
@@ -105,18 +110,42 @@ static void end_all(const struct life *k)
 
 	if (children_gone(k->signals, 0))
 		return;
-	if (k->group > 0) {
-		(void)kill(-k->group, SIGHUP);
-		(void)kill(-k->group, SIGCONT);
+	if (!k->abrupt) {
+		if (k->group > 0) {
+			(void)kill(-k->group, SIGHUP);
+			(void)kill(-k->group, SIGCONT);
+		}
+		(void)signal_children(SIGHUP, NULL, 0);
+		if (children_gone(k->signals, clock_mono_ns() + EXEC_GRACE_NS))
+			return;
 	}
-	(void)signal_children(SIGHUP, NULL, 0);
-	if (children_gone(k->signals, clock_mono_ns() + EXEC_GRACE_NS))
-		return;
 	do {
 		if (k->group > 0)
 			(void)kill(-k->group, SIGKILL);
 		(void)signal_children(SIGKILL, NULL, 0);
 	} while (!children_gone(k->signals, clock_mono_ns() + 20 * NSEC_PER_MSEC) && clock_mono_ns() < deadline);
+}
+
+/* The command has ended by itself, and its descendants live on. As their parent in their session, the keeper keeps the
+ * kernel from ending stopped jobs that have lost their shell, so it does that itself. */
+static void outlive_descendants(const struct life *k)
+{
+	FILE *children = proc_open_children(getpid(), getpid());
+	struct proc_stat child;
+	pid_t pid;
+
+	(void)close(k->orders);
+	(void)!chdir("/");
+	while ((pid = proc_next_child(children))) {
+		if (proc_read_stat(pid, &child) == 0 && child.state == 'T' && child.session == getpid()) {
+			(void)kill(-child.pgrp, SIGHUP);
+			(void)kill(-child.pgrp, SIGCONT);
+		}
+	}
+	if (children)
+		(void)fclose(children);
+	while (wait(nullptr) > 0)
+		;
 }
 
 /* ---- the command ------------------------------------------------------------------------------------------------ */
@@ -278,7 +307,7 @@ static void forget_given(struct life *k)
 			k->ended.place = (uint64_t)(now - g->place);
 		} else if (now >= 0 && now != g->place) {
 			n.value = g->number;
-			n.place = (uint64_t)now;
+			n.place = (uint64_t)(now - g->place);
 			(void)!send(k->orders, &n, sizeof(n), MSG_NOSIGNAL);
 		}
 	}
@@ -325,12 +354,12 @@ static int open_given(const struct life *k, const struct keeper_start *s, const 
 	for (size_t i = 0; d->same && i < k->n_given; i++)
 		if (k->given[i].number == d->same && (fd = fcntl(k->given[i].fd, F_DUPFD_CLOEXEC, 3)) >= 0)
 			return fd;
-	fd = descriptor_open(d, e);
+	fd = descriptor_open(d, k->far >= 0 ? k->view.node : nullptr, e);
 	if (fd < 0 && d->number == 0 && (d->flags & O_ACCMODE) == O_RDONLY && s->fd[0] >= 0 &&
 	    d->size <= d->offset + DESCRIPTORS_CONTENT)
 		fd = take_content(k, s->fd[0]);
 	else if (fd < 0 && d->number == 0 && (d->flags & O_ACCMODE) == O_RDONLY && S_ISREG(d->mode))
-		fd = descriptor_open_far(d, s->caller);
+		fd = descriptor_open_far(d, k->view.node);
 	return fd;
 }
 
@@ -390,8 +419,8 @@ static bool bring_to_server(struct life *k)
 		set_signals(0, 0);
 		if (k->sync)
 			place_written();
-		if (k->far)
-			far_await_closes();
+		if (k->far >= 0) /* This call always asks the caller's node, which answers it after the closes. */
+			(void)fstatfs(k->far, &(struct statfs){});
 		settle_closes(k->run);
 		_exit(0);
 	}
@@ -420,14 +449,14 @@ static void look(struct life *k)
 		k->main = 0;
 		k->ended = (struct keeper_note){.kind = NOTE_ENDED, .value = status, .usage = exec_usage_of(&used)};
 		forget_given(k);
-		ended = !(k->sync || k->far || settle_is_due(k->run)) || !bring_to_server(k);
+		ended = !(k->sync || k->far >= 0 || settle_is_due(k->run)) || !bring_to_server(k);
 	}
 	if (!ended)
 		return;
 	if (settle_find_loss(k->run, getpid(), SETTLE_BELOW, k->begun_ns, &k->ended.err) < 0 && !k->ended.value)
 		k->ended.value = W_EXITCODE(EX_IOERR, 0);
-	/* Without a child there is no descendant, either. A terminal and mounts would be the next one's, too. */
-	k->ended.alone = pid < 0 && !k->tty && !k->far;
+	/* Without a child there is no descendant, either. A terminal or a new /tmp would pass to the next one. */
+	k->ended.alone = pid < 0 && !k->tty && !*k->view.top;
 	if (k->ended.alone) {
 		(void)!chdir("/");
 		(void)prctl(PR_SET_NAME, IDLE_NAME);
@@ -485,16 +514,51 @@ static int prepare(struct life *k)
 	return k->signals < 0 ? -errno : 0;
 }
 
+/* Works on a copy, as the executor can write to the request at any time. Returns 0, or -errno with e. */
+static int enter_view(struct life *k, const struct view *request, struct err *e)
+{
+	struct view *v = &k->view;
+	int run;
+
+	*v = *request;
+	v->node[sizeof(v->node) - 1] = v->run[sizeof(v->run) - 1] = '\0';
+	v->top[sizeof(v->top) - 1] = v->own[sizeof(v->own) - 1] = '\0';
+	(void)strcpy(k->run, v->run);
+	if (!view_is_wanted(v))
+		return 0;
+	run = open(v->run, O_PATH | O_CLOEXEC);
+	if (run >= 0)
+		(void)snprintf(k->run, sizeof(k->run), "/proc/self/fd/%d", run);
+	k->far = view_enter(v, e);
+	return k->far < 0 ? k->far : 0;
+}
+
+static void drop_capabilities(void)
+{
+	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
+	const struct __user_cap_data_struct none[2] = {};
+
+	if (geteuid() != 0 && syscall(SYS_capset, &head, none) < 0)
+		_exit(1);
+}
+
 static void begin(struct life *k, struct keeper_start *s, int error)
 {
 	int tty = -1, i;
 	bool exec_failed;
 	struct err e = {0};
 
+	if (!k->served) {
+		int r = enter_view(k, &s->view, &e);
+
+		drop_capabilities();
+		if (r < 0)
+			fail(k, EXEC_ERROR_PLACE, &e);
+	}
+	k->served = true;
 	k->relay = s->relay;
 	k->tty = s->tty != NULL;
-	k->far = s->far != NULL;
-	k->run = s->run;
+	k->abrupt = s->abrupt;
 	k->begun_ns = settle_now_ns();
 	k->ended.alone = false;
 	if (error == 0 && s->tty && (tty = open_tty(s->tty)) < 0)
@@ -503,13 +567,13 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 		(void)err_set(&e, error, "nothing can be started: %s", strerror(-error));
 		fail(k, EXEC_ERROR_NODE, &e);
 	}
-	if (s->far ? far_enter(s->far, &s->place, s->caller, &e) < 0
-		   : place_enter(&s->place, &e) < 0 && (!anywhere_fits(s->argv) || anywhere_enter() < 0))
+	if (k->far >= 0 ? view_change_directory(&s->place, k->view.node, &e) < 0
+			: place_enter(&s->place, &e) < 0 && (!anywhere_fits(s->argv) || anywhere_enter() < 0))
 		fail(k, EXEC_ERROR_PLACE, &e);
 	if (take_given(k, s, tty, &e) < 0)
 		fail(k, EXEC_ERROR_PLACE, &e);
 	e = (struct err){0};
-	k->sync = s->sync || (!s->far && place_is_served_by(&s->place));
+	k->sync = s->sync || (k->far < 0 && place_is_served_by(&s->place));
 	if (k->sync)
 		fresh_command(s->argv);
 	(void)umask(s->mask);
@@ -561,7 +625,7 @@ static bool keep(struct life *k)
 
 void keeper_live(struct keeper_start *s, int orders)
 {
-	struct life k = {.orders = orders};
+	struct life k = {.orders = orders, .far = -1};
 	int r = prepare(&k), error;
 
 	do {
@@ -569,6 +633,9 @@ void keeper_live(struct keeper_start *s, int orders)
 		(void)prctl(PR_SET_NAME, BUSY_NAME);
 		begin(&k, s, r < 0 ? r : error);
 	} while (keep(&k));
-	end_all(&k);
+	if (k.main)
+		end_all(&k);
+	else
+		outlive_descendants(&k);
 	_exit(0);
 }

@@ -2,9 +2,13 @@
 /*
  * The keeper of one command: a process between the executor and the command, to which everything belongs that the
  * command starts.
- * Promise: when the executor closes the keeper's socket, for whatever reason, the command and all its descendants are
- * ended, also those that have made a session of their own: SIGHUP, then SIGKILL. Must not: read the link, or a stream;
- * nor take another command while anything of the last one lives.
+ * Promise: when the executor closes the keeper's socket while the command runs, the command and all its descendants are
+ * ended, also those that have made a session of their own: SIGHUP, then SIGKILL. The descendants of a command that has
+ * ended by itself live on. Must not: read the link, or a stream; nor take another command while anything of the last
+ * one lives.
+ *
+ * A new keeper has CAP_SYS_ADMIN, to enter the view of its first command. It gives that up before it follows a pointer
+ * of the executor's, and then serves only commands with the same view.
  *
  * As a subreaper (prctl(2)) it becomes the parent of each descendant whose own parent has ended, so that none escapes
  * but one that it may not signal (a program with the set-user-ID bit). It leads the session; the command has a process
@@ -20,13 +24,14 @@
 #include "exec.h"
 #include "place.h"
 #include "usage.h"
+#include "view.h"
 
 /* What the command is to find. */
 struct keeper_start {
 	struct place place;
 	char **argv, **env; /* NULL at their ends */
 	char **given; /* the same, words of descriptors.h; or NULL */
-	const char *far; /* NULL, or the directory that has to be the caller's own: far.h */
+	struct view view;
 	struct rlimit limits[RLIM_NLIMITS];
 	uint64_t ignored, blocked; /* signals, bit N-1 for N */
 	mode_t mask;
@@ -36,8 +41,7 @@ struct keeper_start {
 		     * have started goes on */
 	bool sync; /* godwit make --sync: see EXEC_START */
 	const char *tty; /* NULL: none */
-	char caller[65]; /* the node of the other end */
-	char run[108]; /* directory of the daemon */
+	bool abrupt; /* see EXEC_START */
 };
 
 #define KEEPER_TTY (-2) /* in fd: the terminal */
@@ -49,7 +53,7 @@ enum keeper_note_kind {
 	NOTE_STOPPED,
 	NOTE_ENDED,
 	NOTE_CONTENT, /* all of the standard input is wanted before it begins */
-	NOTE_PLACE, /* descriptor `value` is a file, in which the command has got to `place` */
+	NOTE_PLACE, /* descriptor `value` is a file, in which the command has moved by `place` */
 	NOTE_STARTS, /* comes before NOTE_STARTED; a keeper that cannot send it starts nothing */
 };
 
@@ -91,9 +95,12 @@ struct keeper {
 	int fd; /* its socket */
 	int memory; /* of the room */
 	size_t used; /* bytes of it */
+	uint64_t view; /* keeper_view_key() of its commands; 0: it has had none */
 	struct keeper_room *room;
 };
 
+/* A number that differs between commands which need different views. Never 0. */
+uint64_t keeper_view_key(const struct keeper_start *s);
 /* Only one at a time may have no command. -errno */
 int keeper_fork(struct keeper_maker *m, struct keeper *ret) _must_check_;
 /* Lets it begin, and copies what s points to; the descriptors stay the caller's. Its socket does not block from then

@@ -18,6 +18,7 @@
 #include "../base/clock.h"
 #include "../base/sock.h"
 #include "../base/zygote.h"
+#include "../files/files.h"
 
 #define ROOM_BYTES (16UL << 20) /* for more words than execve(2) takes; only what is used becomes memory */
 #define RESERVED (MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE)
@@ -188,6 +189,11 @@ static char **take_copies(struct keeper_room *room, size_t *used, char *const *w
 	return list;
 }
 
+uint64_t keeper_view_key(const struct keeper_start *s)
+{
+	return files_hash(files_hash(s->view.digest + s->view.root_ns, s->view.top), s->view.own) | 1;
+}
+
 int keeper_begin(struct keeper *k, const struct keeper_start *s)
 {
 	struct keeper_start *its = &k->room->start;
@@ -198,10 +204,10 @@ int keeper_begin(struct keeper *k, const struct keeper_start *s)
 	its->argv = take_copies(k->room, &used, s->argv);
 	its->env = take_copies(k->room, &used, s->env);
 	its->given = s->given ? take_copies(k->room, &used, s->given) : NULL;
-	its->far = s->far ? take_copy(k->room, &used, s->far) : NULL;
 	its->tty = s->tty ? take_copy(k->room, &used, s->tty) : NULL;
-	if (!its->argv || !its->env || (s->far && !its->far) || (s->tty && !its->tty) || (s->given && !its->given))
+	if (!its->argv || !its->env || (s->tty && !its->tty) || (s->given && !its->given))
 		r = -E2BIG;
+	k->view = keeper_view_key(s);
 	k->used = sizeof(*k->room) + used;
 	if (r == 0)
 		r = send(k->fd, "", 1, MSG_NOSIGNAL) == 1 ? 0 : -EPIPE;

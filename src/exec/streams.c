@@ -108,6 +108,31 @@ static void outlet_end(struct outlet *o)
 	(void)!wire_exec_eof_encode(&m, link_out(o->command->executor->link));
 }
 
+static int open_slave(const struct command *c)
+{
+	return ioctl(c->master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+}
+
+/* Nobody types any more, so whoever reads the terminal gets the end of input. Raw mode has none, but a hangup. */
+static void end_readers(void *arg)
+{
+	struct command *c = arg;
+	_cleanup_close_ int slave = c->terminal->fd < 0 ? -1 : open_slave(c);
+	struct termios t;
+
+	c->deadline = NULL;
+	if (slave < 0 || tcgetattr(slave, &t) < 0)
+		return;
+	if (!(t.c_lflag & ICANON) && poll(&(struct pollfd){.fd = c->master, .events = POLLIN}, 1, 0) == 0) {
+		outlet_close(c->terminal);
+		(void)command_finish(c);
+		return;
+	}
+	if (t.c_lflag & ICANON && poll(&(struct pollfd){.fd = slave, .events = POLLIN}, 1, 0) == 0)
+		(void)!write(c->master, &t.c_cc[VEOF], 1);
+	c->deadline = loop_add_timer(c->executor->loop, clock_mono_ns() + QUIET_NS, end_readers, c);
+}
+
 /* A terminal that background processes hold open does not end with its command. It is closed if a client would
  * wait for them, or if they are only jobs of a shell, which may be stopped for ever. */
 static void quiet(void *arg)
@@ -122,6 +147,8 @@ static void quiet(void *arg)
 	}
 	if (c->executor->client || c->group <= 1 || (kill(-c->group, 0) < 0 && errno == ESRCH))
 		outlet_close(c->terminal);
+	else
+		c->deadline = loop_add_timer(c->executor->loop, clock_mono_ns() + QUIET_NS, end_readers, c);
 	c->quiet = true;
 	(void)command_finish(c);
 }
@@ -455,10 +482,38 @@ int streams_watch(struct command *c)
 	return 0;
 }
 
+/* Sends back what was typed and not read, with any line that is not complete. */
+static void return_keys(struct command *c)
+{
+	static uint8_t bytes[EXEC_CHUNK];
+	struct wire_exec_data m = {.id = c->id, .fd = 0, .data.data = bytes};
+	_cleanup_close_ int slave = open_slave(c);
+	struct termios usual, raw;
+	ssize_t n;
+
+	if (slave < 0 || tcgetattr(slave, &usual) < 0)
+		return;
+	raw = usual;
+	raw.c_lflag &= ~(tcflag_t)ICANON;
+	(void)tcsetattr(slave, TCSANOW, &raw);
+	while (m.data.len < sizeof(bytes) && (n = read(slave, bytes + m.data.len, sizeof(bytes) - m.data.len)) > 0)
+		m.data.len += (size_t)n;
+	(void)tcsetattr(slave, TCSANOW, &usual);
+	for (size_t i = 0; i < m.data.len && usual.c_lflag & ICANON; i++)
+		if (!bytes[i]) /* The kernel keeps the end of input so. */
+			bytes[i] = usual.c_cc[VEOF];
+	if (m.data.len)
+		(void)!wire_exec_data_encode(&m, link_out(c->executor->link));
+}
+
 uint64_t streams_end_input(struct command *c)
 {
 	inlet_close(&c->in);
-	return c->in.used;
+	if (c->master < 0)
+		return c->in.used;
+	if (c->in.written && !c->told && !c->executor->client)
+		return_keys(c);
+	return c->in.written;
 }
 
 void streams_close(struct command *c)

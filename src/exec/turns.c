@@ -83,3 +83,32 @@ bool turns_others_wait(int fd)
 		return false;
 	return count_holders(fd) == n;
 }
+
+bool turns_parent_has(int fd)
+{
+	return syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, fd, fd) == 0 || has(getppid(), fd);
+}
+
+static bool is_self_or_ancestor(pid_t other)
+{
+	struct proc_stat p = {.ppid = getpid()};
+
+	while (p.ppid > 0 && p.ppid != other)
+		if (proc_read_stat(p.ppid, &p) < 0)
+			return false;
+	return p.ppid == other;
+}
+
+bool turns_has_rival(int fd)
+{
+	_cleanup_closedir_ DIR *all = opendir("/proc");
+	const struct dirent *de;
+
+	while (all && (de = readdir(all))) {
+		pid_t pid = (pid_t)strtol(de->d_name, NULL, 10);
+
+		if (pid > 0 && has(pid, fd) && !waits_for_commands(pid) && !is_self_or_ancestor(pid))
+			return true;
+	}
+	return false;
+}

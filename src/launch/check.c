@@ -10,17 +10,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
 #include "base/system_account.h"
-#include "base/text.h"
 #include "base/threads.h"
 #include "wire/reasons.h"
 
 #define PF_KTHREAD_FLAG 0x00200000U /* linux/sched.h */
-#define LIST_MAX (1U << 20) /* bytes of a file that is read */
 
 int check_target(int64_t pid, pid_t daemon, struct err *e)
 {
@@ -77,40 +74,9 @@ int exec_users_find(const char *word, enum exec_users *ret)
 	return -EINVAL;
 }
 
-/* Root's, and nobody else may write to it. */
-static int check_roots_file(const char *path, struct err *e)
-{
-	struct stat st;
-
-	if (*path != '/' || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
-		return err_set(e, -ENOENT, "%.100s is no file", path);
-	if (st.st_uid != 0 || st.st_mode & (S_IWGRP | S_IWOTH))
-		return err_set(e, -EPERM, "%.100s is not root's, or others may write to it", path);
-	return 0;
-}
-
-/* 1 if EXEC_ALLOW_FILE has the name, else 0; -errno with e if the file is there and cannot count. */
-static int is_allowed(const char *user, struct err *e)
-{
-	_cleanup_free_ char *text = NULL;
-	char *line, *name, *lines = NULL, *names = NULL;
-	struct err why = {0};
-
-	if (check_roots_file(EXEC_ALLOW_FILE, &why) < 0)
-		return why.code == -ENOENT ? 0 : err_reason(e, REASON_USER, -EPERM, "%s", why.text);
-	if (text_read(EXEC_ALLOW_FILE, LIST_MAX, &text, &why) < 0)
-		return err_reason(e, REASON_USER, -EPERM, EXEC_ALLOW_FILE ": %s", why.text);
-	for (line = strtok_r(text, "\n", &lines); line; line = strtok_r(NULL, "\n", &lines)) {
-		line[strcspn(line, "#")] = '\0';
-		for (name = strtok_r(line, " \t,", &names); name; name = strtok_r(NULL, " \t,", &names))
-			if (!strcmp(name, user))
-				return 1;
-	}
-	return 0;
-}
-
 int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e)
 {
+	struct err why = {};
 	int allowed;
 
 	if (!*user || *user == '-' || uid == (uid_t)-1)
@@ -122,9 +88,9 @@ int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, s
 		return err_reason(e, REASON_USER, -EPERM, "user id %u is that of the node's daemon", uid);
 	if (who == EXEC_ALL || (uid != 0 && !is_system_account(uid)))
 		return 0;
-	allowed = is_allowed(user, e);
+	allowed = exec_allow_has(user, uid, &why);
 	if (allowed)
-		return allowed < 0 ? allowed : 0;
+		return allowed < 0 ? err_reason(e, REASON_USER, -EPERM, "%s", why.text) : 0;
 	return err_reason(
 	    e, REASON_USER, -EPERM,
 	    "this node executes no commands of %s%s, nor serves it files; its administrator allows that by "

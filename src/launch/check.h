@@ -9,6 +9,7 @@
 
 #include <sys/types.h>
 #include "base/err.h"
+#include "base/system_account.h"
 
 /* daemon: pid of the daemon that asks. 0, -ESRCH or -EPERM with e. */
 int check_target(int64_t pid, pid_t daemon, struct err *e) _must_check_;
@@ -20,8 +21,6 @@ int check_rights(enum helper_role role, struct err *e) _must_check_;
 /* Whose commands may be executed here when another node asks for it. */
 enum exec_users { EXEC_NOBODY, EXEC_USERS /* no system accounts */, EXEC_ALL, EXEC_USERS__MAX };
 int exec_users_find(const char *word, enum exec_users *ret) _must_check_; /* -EINVAL */
-
-#define EXEC_ALLOW_FILE "/etc/godwit/exec.allow" /* names of the system accounts that count as users */
 
 /* daemon: its user id. Whether name and number belong together, the executor finds out itself. 0 or -EPERM with e. */
 int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e) _must_check_;

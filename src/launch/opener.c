@@ -19,6 +19,7 @@
 #include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
+#include "base/account.h"
 #include "base/cleanup.h"
 #include "base/log.h"
 #include "base/quota.h"
@@ -103,6 +104,10 @@ int main(int argc, char **argv)
 	if (argc != 3) {
 		(void)fprintf(stderr, "usage: godwit-opener USER UID (started by godwit-launcher)\n");
 		return 2;
+	}
+	if (geteuid() == 0 && account_check(argv[1], &e) < 0) {
+		log_info("guests of %s get no direct files: %s", argv[1], e.text);
+		return 1;
 	}
 	r = user_become(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
 	if (r < 0) {

@@ -24,7 +24,7 @@ MACHINES = {
 }
 MODULES = ['virtio_pci', 'virtio_blk', 'virtio_net', 'crc32c_generic', 'ext4', 'veth', 'bridge', 'fuse']
 PACKAGES = ['base-files', 'base-passwd', 'bash', 'coreutils', 'dash', 'diffutils', 'findutils', 'grep', 'iproute2', 'libc-bin', 'libcap-ng0', 'libinih1',
-            'libjansson4', 'libncursesw6', 'libseccomp2', 'make', 'mount', 'procps', 'python3', 'sed', 'util-linux', 'xz-utils']
+            'libjansson4', 'libncursesw6', 'libpam0g', 'libseccomp2', 'make', 'mount', 'procps', 'python3', 'sed', 'util-linux', 'xz-utils']
 ENDED = 'The job has ended with '
 FIRST_STEPS = '''#!/busybox sh
 /busybox mount -t devtmpfs none /dev

@@ -16,7 +16,7 @@ fuzz_targets = {
   'image' : {'deps' : [image_dep, declare_dependency(link_args : dummy_task)]},
   'http' : {'deps' : [cli_dep]},
   'keys' : {'deps' : [keys_dep, in_memory_dep]},
-  'launcher' : {'deps' : [launch_dep, privilege_dep, declare_dependency(link_args : ['-Wl,--wrap=spawn_find,--wrap=spawn_zygote'])],
+  'launcher' : {'deps' : [account_dep, launch_dep, privilege_dep, declare_dependency(link_args : ['-Wl,--wrap=spawn_find,--wrap=spawn_zygote'])],
     'objects' : built['godwit-launcher'].extract_objects(launcher_requests)},
   'link' : {'deps' : [link_dep, openssl_dep]},
   'make' : {'deps' : [exec_dep]},

@@ -124,8 +124,7 @@ static int find_broker(const char *control, unsigned number, uint64_t patience_n
 	return -EAGAIN;
 }
 
-/* For this command alone. */
-static int own_broker(const char *control, struct err *e)
+int exec_own_broker(const char *control, struct err *e)
 {
 	_cleanup_close_ int listening = broker_listen(NULL, 0);
 	_cleanup_close_ int fd = listening < 0 ? listening : broker_connect_to(listening);
@@ -151,5 +150,5 @@ int exec_broker(const char *control, struct err *e)
 		if (fd == -EAGAIN)
 			patience_ns = NEXT_NS;
 	}
-	return fd == -EPERM || fd == -EAGAIN ? own_broker(control, e) : fd;
+	return fd == -EPERM || fd == -EAGAIN ? exec_own_broker(control, e) : fd;
 }

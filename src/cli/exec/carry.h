@@ -27,6 +27,9 @@ struct carrying {
 	bool unsent; /* some of its own output is still to come */
 	bool over; /* nothing more comes */
 	int unread; /* errno, if standard input has ended by an error */
+	struct buf keys; /* the last ones that were sent from a terminal */
+	struct buf returned; /* what the command's terminal has taken in, and the command has not read */
+	struct err clash; /* a descriptor has been used by others meanwhile */
 	int typed; /* the signal for which the last key stands, or 0 */
 	enum exec_result result;
 	uint64_t used;
@@ -42,10 +45,11 @@ void exec_defer_signals(struct carrying *c); /* exec_session.defers */
 void exec_admit_signals(struct carrying *c); /* ends that, if it lasts */
 void exec_release_signals(const struct exec_session *s);
 void exec_release_stop(const struct exec_session *s); /* no command is left to take SIGTSTP first */
-bool exec_in_foreground(void); /* of the terminal at standard input */
 /* Keys go to the command's terminal as they are; that one makes lines and signals of them. */
 void exec_terminal_raw(struct carrying *c);
 void exec_terminal_restore(struct carrying *c);
+/* Puts what the command has left unread back into the terminal, for the next program. */
+void exec_retype(struct carrying *c);
 void exec_say_winsize(struct carrying *c);
 int exec_signal_of_key(const struct carrying *c, uint8_t key); /* 0: none */
 /* The terminal there has made a signal of a key. This one would have sent it to our whole group: to a script, too.

@@ -24,10 +24,10 @@
 #include "cli/core/client.h"
 #include "remote.h"
 #include "exec/anywhere.h"
-#include "exec/descriptors.h"
 #include "exec/exec.h"
 #include "exec/far.h"
 #include "exec/place.h"
+#include "exec/view.h"
 #include "cli/core/out.h"
 #include "cli/core/reason.h"
 
@@ -195,18 +195,6 @@ static int pack(struct buf *b, char *const *list)
 	return 0;
 }
 
-/* What stands before the command's own words: exec/descriptors.h. */
-static int pack_besides(struct buf *b, const struct exec_session *s)
-{
-	char *none[] = {NULL}, *first[] = {(char *)DESCRIPTORS_MARK, (char *)(uintptr_t)s->far, NULL},
-	     *last[] = {(char *)"", NULL};
-
-	if (!s->given.words && !s->far)
-		return 0;
-	return pack(b, first) < 0 || pack(b, s->given.words ? s->given.words : none) < 0 || pack(b, last) < 0 ? -ENOMEM
-													      : 0;
-}
-
 static void read_limits(uint64_t v[static 2 * RLIM_NLIMITS])
 {
 	struct family_mark mark;
@@ -247,7 +235,7 @@ static int describe(struct exec_session *s, struct err *e)
 	static struct wire_place_entry entries[PLACE_ENTRIES];
 	static struct place place;
 	uint64_t limits[2 * RLIM_NLIMITS];
-	_cleanup_(buf_release) struct buf argv = {0}, env = {0};
+	_cleanup_(buf_release) struct buf argv = {0}, env = {0}, given = {0};
 	struct wire_exec_start m = {.node = wire_str(s->node),
 				    .mask = file_mask(),
 				    .nice = getpriority(PRIO_PROCESS, 0),
@@ -260,14 +248,20 @@ static int describe(struct exec_session *s, struct err *e)
 				    .sync = s->sync,
 				    .window = EXEC_WINDOW_BYTES,
 				    .most = s->most,
-				    .patient = s->patient};
+				    .patient = s->patient,
+				    .abrupt = s->abrupt,
+				    .view = s->view ? view_digest() : 0,
+				    .root_ns = s->view ? view_root_time() : 0,
+				    .top = wire_str(s->far ? s->far : ""),
+				    .own = wire_str(s->own ? s->own : "")};
 	struct winsize w;
 	int r;
 
 	buf_init(&argv, 0);
 	buf_init(&env, 0);
+	buf_init(&given, 0);
 	r = s->dir ? place_any(&place, s->dir, e) : place_read(&place, e);
-	if (r < 0 && !s->dir && anywhere_fits(s->argv)) { /* no node has this one, so it begins in none */
+	if (r < 0 && !s->dir && !s->view && anywhere_fits(s->argv)) { /* no node has this one, so it begins in none */
 		*e = (struct err){0};
 		r = place_any(&place, "/dev/null", e);
 	}
@@ -284,7 +278,7 @@ static int describe(struct exec_session *s, struct err *e)
 			m.cols = w.ws_col;
 		}
 	}
-	r = pack_besides(&argv, s);
+	r = s->given.words ? pack(&given, s->given.words) : 0;
 	if (r == 0)
 		r = pack(&argv, s->argv);
 	if (r == 0)
@@ -292,19 +286,12 @@ static int describe(struct exec_session *s, struct err *e)
 	if (r == 0) {
 		m.argv = (struct wire_bytes){buf_head(&argv), argv.len};
 		m.env = (struct wire_bytes){env.len ? buf_head(&env) : NULL, env.len};
+		m.given = (struct wire_bytes){given.len ? buf_head(&given) : NULL, given.len};
 		r = wire_exec_start_encode(&m, &s->f.out);
 	}
 	if (r == -EMSGSIZE)
 		return err_set(e, -E2BIG, "%s", strerror(E2BIG));
 	return r < 0 ? err_set(e, r, "the command cannot be described: %s", strerror(-r)) : 0;
-}
-
-/* A node of version 0.1.0 knows no --dir. If that is our own directory, it may have the same one. */
-static bool is_own(const char *dir)
-{
-	struct stat a, b;
-
-	return dir && stat(dir, &a) == 0 && stat(".", &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
 /* ---- carrying it through
@@ -318,7 +305,7 @@ static enum exec_result attempt(struct exec_session *s, struct err *e)
 
 	if (client_path(s->at, control, sizeof(control), e) < 0)
 		return EXEC_NOT_BEGUN;
-	fd = exec_broker(control, e);
+	fd = s->shuns_broker ? exec_own_broker(control, e) : exec_broker(control, e);
 	if (fd < 0)
 		return EXEC_NOT_BEGUN;
 	frames_init(&s->f, fd, WIRE_FROM_EXECUTOR);
@@ -337,26 +324,6 @@ enum exec_result exec_attempt(struct exec_session *s, struct err *e)
 	settle_closes(env_run_dir()); /* the command may lock or execute what was just closed here */
 	for (int i = 0; r == EXEC_RETRY && i < RETRIES; i++)
 		r = attempt(s, e);
-	if (r == EXEC_NOT_BEGUN && e->reason == CLI_REASON_DIRECTORY && is_own(s->dir)) {
-		s->dir = NULL;
-		return exec_attempt(s, e);
-	}
-	/* A node of version 0.1.0 takes the descriptors for a command (exec/descriptors.h), and begins nothing. */
-	if (r == EXEC_NO_COMMAND && e->code == -ENOTDIR && s->given.words) {
-		given_release(&s->given);
-		if (!s->given.needed)
-			return exec_attempt(s, e);
-		(void)err_set(e, -EOPNOTSUPP,
-			      "%s does not give a command other descriptors than 0, 1 and 2; it may be of an "
-			      "older version",
-			      s->node);
-		r = EXEC_NOT_BEGUN;
-	}
-	if (r == EXEC_NO_COMMAND && e->code == -ENOTDIR && s->far) {
-		(void)err_set(e, -EOPNOTSUPP, "%s uses no directory of another node; it may be of an older version",
-			      s->node);
-		r = EXEC_NOT_BEGUN;
-	}
 	if (r != EXEC_RETRY)
 		return r;
 	(void)err_set(e, -ECONNRESET, "the broker (godwit-execd) does not stay");
@@ -387,15 +354,14 @@ static int not_begun(const struct cli *cx, const struct exec_session *s, const s
 
 	if (!cli_given(cx, "or-local") || exec_may_here(cx->at, &here) < 0) {
 		(void)cli_fail(e);
-		if (e->reason == CLI_REASON_DIRECTORY && !s->dir && !s->far)
+		if (e->reason == CLI_REASON_DIRECTORY && !s->dir && !s->far && !s->view)
 			(void)fputs(
 			    "godwit: --own-dir lets the command use this directory over the network; if it does "
 			    "not need it, --dir DIR names one of that node in which it begins\n",
 			    stderr);
-		if (s->given.needed && !cli_given(cx, "or-local"))
-			(void)fputs(
-			    "godwit: --or-local has the command run here where it cannot have its descriptors there\n",
-			    stderr);
+		if (s->homebound && e->reason != CLI_REASON_DIRECTORY && !cli_given(cx, "or-local"))
+			(void)fputs("godwit: --or-local has the command run here if another node cannot give it that\n",
+				    stderr);
 		if (here.code)
 			(void)cli_fail(&here);
 		return CLI_SELF;
@@ -418,12 +384,20 @@ static enum exec_result bring_directory(struct exec_session *s, enum exec_result
 	return exec_attempt(s, e);
 }
 
-/* Which node is the best is a matter of the moment. Whether the command runs must not be. */
-static bool may_stay(const struct cli *cx, const struct exec_session *s)
+/* Returns -errno with e if another node could not give the command what it finds here. A command that may stay goes
+ * only if nothing at all speaks against it. */
+static int prepare_to_leave(struct exec_session *s, bool may_stay, struct err *e)
 {
-	struct err unheard = {0};
+	bool input = s->open & ~s->null & 1;
 
-	return !s->dir && !cli_given(cx, "node") && !cli_given(cx, "from") && exec_may_here(cx->at, &unheard) == 0;
+	if (s->view && exec_check_words(s->argv, e) < 0)
+		return e->code;
+	/* Keys that are typed ahead are sent to the command, and those that it leaves must come back. */
+	if (may_stay && input && isatty(0) && exec_in_foreground() && !(s->tty && exec_can_retype()))
+		return err_set(
+		    e, -ENOTTY,
+		    "another node would take keys that are meant for the next program (avoid that with --no-stdin)");
+	return given_find(&s->given, s->open, input && !(s->tty & 1), s->argv, may_stay, e);
 }
 
 /* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */
@@ -462,6 +436,7 @@ int verb_exec(struct cli *cx)
 	uint64_t begin = clock_mono_ns();
 	enum exec_result r;
 	struct err e = {0};
+	bool may_stay;
 
 	if (check_options(cx, &e) < 0) {
 		(void)cli_fail(&e);
@@ -474,21 +449,20 @@ int verb_exec(struct cli *cx)
 	if (!s.node)
 		return not_begun(cx, &s, &e);
 	s.argv = cx->argv;
+	/* Which node is the best is a matter of the moment, and the result must not be. A gatekeeper has no result to
+	 * match. */
+	s.view = *s.node && !s.dir && !cli_given(cx, "node") && exec_may_here(cx->at, &(struct err){}) == 0;
+	may_stay = s.view && !cli_given(cx, "from");
 	if (*s.node)
-		s.homebound = given_find(&s.given, s.open, s.open & ~s.null & ~s.tty & 1, s.argv, &e) < 0;
-	if (!s.homebound && s.given.shared && may_stay(cx, &s))
-		s.homebound = given_explain_shared(s.given.shared, &e) < 0;
+		s.homebound = prepare_to_leave(&s, may_stay, &e) < 0;
 	if (s.given.unsure)
 		s.tail = &said;
 	r = !*s.node ? EXEC_HERE : s.homebound ? EXEC_NOT_BEGUN : exec_attempt(&s, &e);
-	if (cli_given(cx, "own-dir"))
+	if (cli_given(cx, "own-dir") && !s.view)
 		r = bring_directory(&s, r, &e);
 	given_release(&s.given);
-	if (r == EXEC_NOT_BEGUN && s.homebound && may_stay(cx, &s)) {
-		(void)fprintf(stderr, "godwit: %s; the command runs here%s\n", e.text,
-			      e.reason == CLI_REASON_DIRECTORY && !s.far
-				  ? " (--own-dir lets it use this directory over the network)"
-				  : "");
+	if (r == EXEC_NOT_BEGUN && may_stay) {
+		(void)fprintf(stderr, "godwit: %s; the command runs here\n", e.text);
 		r = EXEC_HERE;
 	}
 	switch (r) {

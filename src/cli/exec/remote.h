@@ -17,6 +17,11 @@
 /* broker.c */
 /* A connection to the user's broker for the daemon at this control socket, which is started when there is none. */
 int exec_broker(const char *control, struct err *e) _must_check_;
+int exec_own_broker(const char *control, struct err *e) _must_check_; /* the same, for this command alone */
+
+/* local.c */
+/* Returns 0, or -EXDEV with e if the command names something that only this node can give it. */
+int exec_check_words(char *const argv[], struct err *e) _must_check_;
 
 #define EXEC_TAIL 16384
 
@@ -43,12 +48,15 @@ struct exec_session {
 	bool ends_whole; /* a signal that asks for the end goes to the command's group, however it came */
 	bool owns_output; /* nothing else of this process will write to descriptor 1 */
 	struct given given; /* what it is to have open besides */
-	const char
-	    *far; /* NULL, or the directory that it is to have from here, as the node does not share it: exec/far.h */
+	bool view; /* it is to see this node's whole tree: exec/view.h */
+	const char *own; /* then NULL, or directories that stay the other node's, one per line */
+	const char *far; /* else NULL, or the only directory that it is to have from here */
+	bool abrupt; /* see EXEC_START */
 	uint32_t most; /* see EXEC_START */
 	bool patient; /* the same */
 	struct exec_tail *tail; /* to be filled, or NULL */
 	/* how it went */
+	bool shuns_broker; /* the user's broker is confined, and must not get a link */
 	bool heard; /* anything at all */
 	bool homebound; /* no other node can have its directory, or a descriptor that it needs */
 	bool started;
@@ -73,6 +81,10 @@ enum exec_result {
 int exec_may_here(const char *at, struct err *e) _must_check_;
 /* Describes the command and carries it through; never EXEC_RETRY. */
 enum exec_result exec_attempt(struct exec_session *s, struct err *e);
+
+/* signals.c */
+bool exec_in_foreground(void); /* of the terminal at standard input */
+bool exec_can_retype(void); /* The kernel lets this process put keys back into that terminal. */
 
 /* streams.c */
 /* Looks at what this process has; before any other descriptor is opened. no_tty: no terminal there. */

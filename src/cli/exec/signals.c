@@ -2,7 +2,7 @@
 /*
  * Signals and the terminal of godwit exec, while the command runs.
  * Promise: each signal reaches the command as it reached this process, alone or with its group; the terminal is left as
- * it was found. Must not: read or write the command's streams.
+ * it was found. Must not: read or write the command's streams while it runs.
  *
  * When a key ends or stops the command, the job's other godwit execs forward the signal to their commands' process
  * groups; one that has to wait 0.1 s for a processor forwards it to its command alone. Before godwit exec stops, it
@@ -12,8 +12,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/clock.h"
@@ -21,6 +23,7 @@
 #include "exec/exec.h"
 #include "carry.h"
 
+#define TERMINAL_QUEUE 4096 /* bytes of input that the kernel keeps */
 #define DEFER_NS (2 * NSEC_PER_SEC)
 #define SEEN_MS 100 /* in which the others of our job can see who has sent them a signal: was_typed() */
 
@@ -138,6 +141,74 @@ void exec_terminal_restore(struct carrying *c)
 	if (c->raw)
 		(void)tcsetattr(0, TCSADRAIN, &c->s->termios);
 	c->raw = false;
+}
+
+/* Linux 6.2 can forbid TIOCSTI. It checks that before it reads the argument. */
+bool exec_can_retype(void)
+{
+	return ioctl(0, TIOCSTI, nullptr) < 0 && errno == EFAULT;
+}
+
+static void show_keys(const struct buf *keys)
+{
+	(void)fputs("godwit: the command has not read these keys, and they cannot be put back (--no-stdin leaves them "
+		    "to the next program): ",
+		    stderr);
+	for (const uint8_t *key = buf_head(keys); key < buf_head(keys) + keys->len; key++) {
+		if (*key == '\r' || *key == '\n')
+			(void)fputc('\n', stderr);
+		else if (*key < ' ' || *key == 0x7f)
+			(void)fprintf(stderr, "^%c", *key ^ 0x40);
+		else
+			(void)fputc(*key, stderr);
+	}
+	(void)fputc('\n', stderr);
+}
+
+/* The other node has edited the keys, and made newlines of returns. It must not add any of its own. */
+static bool were_typed(const struct buf *returned, const struct buf *typed)
+{
+	size_t found = 0;
+
+	for (size_t i = 0; i < typed->len && found < returned->len; i++) {
+		uint8_t key = buf_head(typed)[i], back = buf_head(returned)[found];
+
+		found += key == back || (key == '\r' && back == '\n');
+	}
+	return found == returned->len;
+}
+
+void exec_retype(struct carrying *c)
+{
+	struct buf *keys = &c->returned;
+	size_t unread = c->in.sent > c->used ? MIN(c->in.sent - c->used, c->keys.len) : 0;
+	bool genuine = were_typed(keys, &c->keys);
+	struct termios usual, quiet;
+	uint8_t later[TERMINAL_QUEUE];
+	ssize_t n;
+
+	if (unread)
+		(void)!buf_append(keys, buf_head(&c->keys) + c->keys.len - unread, unread);
+	if (!keys->len)
+		return;
+	if (!genuine || keys->len >= TERMINAL_QUEUE || !exec_in_foreground() || !exec_can_retype() ||
+	    tcgetattr(0, &usual) < 0) {
+		show_keys(keys);
+		return;
+	}
+	/* What has been typed since must follow them. All have been echoed already. */
+	quiet = usual;
+	quiet.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+	quiet.c_cc[VMIN] = quiet.c_cc[VTIME] = 0;
+	n = tcsetattr(0, TCSANOW, &quiet) == 0 ? read(0, later, sizeof(later)) : 0;
+	if (n > 0)
+		(void)!buf_append(keys, later, (size_t)n);
+	quiet = usual;
+	quiet.c_lflag &= ~(tcflag_t)ECHO;
+	(void)tcsetattr(0, TCSANOW, &quiet);
+	for (size_t i = 0; i < keys->len; i++)
+		(void)ioctl(0, TIOCSTI, buf_head(keys) + i);
+	(void)tcsetattr(0, TCSANOW, &usual);
 }
 
 static void say_signal(struct carrying *c, int signo, bool group)

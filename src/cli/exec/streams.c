@@ -19,12 +19,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/confinement.h"
 #include "base/env.h"
 #include "base/file.h"
 #include "base/settle.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "remote.h"
+#include "exec/descriptors.h"
 #include "exec/exec.h"
 #include "carry.h"
 #include "cli/core/reason.h"
@@ -117,6 +119,8 @@ static void read_input(struct carrying *c)
 		say_eof(c, 0);
 		return;
 	}
+	if (isatty(0) && buf_append(&c->keys, bytes, (size_t)n) == 0 && c->keys.len > 2 * EXEC_WINDOW_BYTES)
+		buf_consume(&c->keys, c->keys.len - 2 * EXEC_WINDOW_BYTES);
 	c->typed = exec_signal_of_key(c, bytes[n - 1]);
 	m.data = (struct wire_bytes){bytes, (size_t)n};
 	(void)!wire_exec_data_encode(&m, &c->s->f.out);
@@ -208,6 +212,11 @@ static int on_need(struct carrying *c, struct err *e)
 	uint8_t psk[64];
 	size_t n;
 
+	if (!c->s->shuns_broker && confinement_check_neighbour(c->s->f.fd, &(struct err){}) < 0) {
+		c->s->shuns_broker = true;
+		over(c, EXEC_RETRY);
+		return 0;
+	}
 	if (client_ask(c->s->at, "ExecOpen", json_incref(params), OPEN_SECONDS, &reply, e) < 0)
 		return e->code;
 	if (json_is_true(json_object_get(reply, "self"))) {
@@ -276,16 +285,34 @@ static void begun(struct carrying *c)
 	exec_say_winsize(c); /* it may have changed meanwhile */
 }
 
+/* The command has moved the offset of a file: exec/descriptors.h. */
+static void on_offset(struct carrying *c, int fd, int64_t distance)
+{
+	static struct descriptor d;
+
+	for (char **word = c->s->given.words; word && *word; word++) {
+		/* A duplicate has moved with the descriptor that it copies. */
+		if (descriptor_scan(&d, *word) < 0 || d.number != fd || d.same)
+			continue;
+		if (d.flags & O_APPEND && (d.flags & O_ACCMODE) == O_WRONLY)
+			(void)lseek(fd, 0, SEEK_END);
+		else
+			(void)!input_advance(fd, (int64_t)d.offset, distance, &c->clash);
+	}
+}
+
 static int on_data(struct carrying *c, const struct wire_exec_data *m)
 {
 	struct outlet *o;
-	uint64_t place;
+	int64_t distance;
 
-	if (m->fd > 2 && c->s->given.words && m->data.len == sizeof(place)) { /* of a file: exec/descriptors.h */
-		memcpy(&place, m->data.data, sizeof(place));
-		(void)lseek(m->fd, (off_t)place, SEEK_SET);
+	if (m->fd > 2 && m->data.len == sizeof(distance)) {
+		memcpy(&distance, m->data.data, sizeof(distance));
+		on_offset(c, m->fd, distance);
 		return 0;
 	}
+	if (m->fd == 0 && c->s->tty & 1)
+		return buf_append(&c->returned, m->data.data, m->data.len);
 	if (m->fd < 1 || m->fd > 2)
 		return -EPROTO;
 	begun(c);
@@ -569,6 +596,8 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 	}
 	for (i = 1; i < 3; i++)
 		buf_init(&c.out[i].waiting, 0);
+	buf_init(&c.keys, 0);
+	buf_init(&c.returned, EXEC_WINDOW_BYTES);
 	input_init(&c.in, s->open & ~s->null & 1);
 	if (s->defers)
 		exec_defer_signals(&c);
@@ -579,8 +608,17 @@ enum exec_result exec_carry(struct exec_session *s, struct err *e)
 		leave_behind(&c, e);
 	if (c.result == EXEC_DONE && input_end(&c.in, c.used, e) < 0)
 		c.result = EXEC_LOST;
+	if (c.result == EXEC_DONE && c.clash.code) {
+		*e = c.clash;
+		c.result = EXEC_LOST;
+	}
 	input_release(&c.in);
 	exec_terminal_restore(&c);
+	if (c.result == EXEC_DONE &&
+	    !(c.typed && WIFSIGNALED(s->status))) /* Such a key discards what was typed before. */
+		exec_retype(&c);
+	buf_release(&c.keys);
+	buf_release(&c.returned);
 	if (c.unread && c.result == EXEC_DONE && c.used >= c.in.sent)
 		tell_unread(&c);
 	flush_output(&c);

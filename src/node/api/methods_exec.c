@@ -12,7 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
+#include "base/confinement.h"
 #include "node/core/config.h"
+#include "node/core/launcher.h"
 #include "node/host/exec.h"
 #include "node/core/json.h"
 #include "methods.h"
@@ -75,6 +77,10 @@ void method_exec_open(struct request *req)
 			req_refuse(req, REASON_NODE_BLOCKED, "%s is a gatekeeper and executes nothing itself", n->name);
 		else
 			req_reply(req, json_pack("{s:s, s:b}", "node", n->name, "self", 1));
+		return;
+	}
+	if (confinement_check_peer(req_socket(req), launcher_there(n) ? launcher_pid(n) : 1, &e) < 0) {
+		req_refuse(req, REASON_USER, "%s", e.text);
 		return;
 	}
 	if (files && !n->settings.files_tree) {

@@ -207,7 +207,16 @@ cat >logs <<'END'
 echo "$1" >&3
 END
 writers='seq 8 | xargs -P 4 -n 1 godwit exec'
-is "a named node gets a descriptor that others might write" 1 "$(g sh -c 'exec 3>log; godwit exec --node n2 sh logs 1 & wait $!; cat log' 2>&1)"
+says "a descriptor that others might write" 125 "others may use meanwhile" g sh -c 'exec 3>log; godwit exec --node n2 sh logs 1 & wait $!'
+says "or read" 125 "others may use meanwhile" g sh -c 'exec 3<lines; godwit exec --node n2 sh -c "cat <&3" & wait $!'
+mkfifo -m 666 meet
+says "input that another program has too" 125 "others may read the command's input" g bash -c '{ cat meet <&0 &
+	exec 5>meet; godwit exec --node n2 cat 5>&-; } <lines; exit'
+echo 'cat meet; read -r x <&3' >takes
+says "an offset that is moved meanwhile" 125 "others have used descriptor 3" g bash -c 'exec 3<lines; godwit exec --node n2 sh takes &
+	{ read -r x <&3; } >meet; wait $!'
+says "that of the input" 125 "others have used descriptor 0" g bash -c 'exec <lines; godwit exec --node n2 sh -c "cat meet; read -r x" <&0 &
+	{ read -r x; } >meet; wait $!'
 is "writers that take turns" "1 2 3 4" "$(g env --default-signal=INT sh -c 'exec 3>log; echo 1 >&3; godwit exec --node n2 sh logs 2
 	(godwit exec --node n2 sh -c "echo 3 >&3"; echo 4 >&3); cat log' 2>&1 | xargs)"
 is "writers that append" "1 2 3 4 5 6 7 8" "$(g sh -c "$writers --node n2 sh logs 3>>appended; sort appended" 2>&1 | xargs)"
@@ -310,9 +319,11 @@ echo "# the caller goes"
 begin killed sh -c 'setsid sleep 1777 & (sleep 1777 &) ; nohup sleep 1777 >/dev/null 2>&1 & echo up; sleep 1777'
 on n1 kill -KILL "$pid"
 wait_for "the command has gone, and all that it started" 20 none n2 1777
-# shellcheck disable=SC2016 # expanded there
-is "what a command leaves behind" "done" "$(x sh -c 'setsid sleep 1888 >/dev/null 2>&1 </dev/null & echo done')"
-wait_for "ends with it" 20 none n2 1888
+is "a command leaves a job behind" "done" "$(g godwit exec --at "$(fresh 4)" --node n2 sh -c 'setsid sh -c "cat meet >finished" >/dev/null 2>&1 </dev/null & echo done')"
+on n1 pkill -u games godwit-execd
+wait_for "its executor ends" 20 on n2 sh -c '! ss -Htnp state established | grep -q godwit-execut'
+timeout 20 sh -c 'echo late >meet'
+wait_for "and the job goes on" 20 grep -q late finished
 # as they do without godwit, a command ends when it ends, and what it has left behind may write on
 mkfifo "$work/shared/later" && chmod 666 "$work/shared/later"
 exec 8<>"$work/shared/later"
@@ -393,12 +404,14 @@ has "which is said" "the command runs here" "$(cat "$work/said")"
 g sh -c 'for i in 1 2 3 4 5 6 7 8; do timeout 60 sh -c "while :; do :; done" & echo $!; done >/run/games/crowd; wait' &
 crowd=$!
 wait_for "n2 is the better one" 30 g sh -c '[ "$(godwit exec uname -n)" = n2 ]'
-says "a command that needs it, where nobody has named a node" 0 "n1" g sh -c 'cd /run/only-here && godwit exec sed n /proc/sys/kernel/hostname'
+# shellcheck disable=SC2329 # called by wait_for
+goes() { g sh -c 'cd /run/only-here && godwit exec sh -c "uname -n; cat file"' | xargs | grep -qx "n[23] of n1"; }
+wait_for "a command goes without a shared directory, where nobody has named a node" 30 goes
 says "one that needs a pipe" 0 "x" g bash -c 'godwit exec cat <(echo x)'
 says "one that might write at a shared offset" 0 "n1" g sh -c 'xargs godwit exec uname -n </dev/null 3>log'
 is "writers that share an offset" "1 2 3 4 5 6 7 8" "$(g sh -c "$writers sh logs 3>log 2>/dev/null; sort log" | xargs)"
 says "one that locks for its caller" 1 "" g sh -c 'exec 9>>log; godwit exec flock 9; flock -n log true'
-says "but not when nodes are named" 125 "n2: the directory /run/only-here" g sh -c 'cd /run/only-here && godwit exec --from n2 ls'
+is "readers that share an offset" "one three two" "$(g sh -c "seq 3 | xargs -P 3 -I{} godwit exec flock lines sh -c 'head -n 1 <&3' 3<lines 2>/dev/null" | sort | xargs)"
 on n1 sh -c 'xargs kill </run/games/crowd'
 wait $crowd 2>/dev/null
 is "a command that does not look at it" n2 "$(g sh -c 'cd /run/only-here && godwit exec --node n2 uname -n' 2>&1)"
@@ -410,6 +423,46 @@ is "another one that is asked for" "/run/both of-n2" "$(g godwit exec --node n2 
 is "here, too" "/run/both" "$(g godwit exec --node n1 --dir /run/both pwd)"
 says "which is not there" 125 "n2: the directory /run/only-here cannot be entered there" g godwit exec --node n2 --dir /run/only-here ls
 says "or has no whole name" 125 "needs an absolute path" g godwit exec --node n2 --dir both ls
+
+echo "# the caller's files, on a node that Godwit has chosen"
+cat >sees <<'END'
+cat /run/both/file "$PWD/apart/file" "$PWD/covered/file" /dev/shm/file /run/both/link /run/mfs/home/run/both/file
+ls /run/both /run/mfs/n2/run/both
+readlink /run/both/link
+stat -c '%U %G %a' /etc/passwd /run/both
+id
+pwd -P
+echo made >"$PWD/apart/made"; ln -sf /etc/passwd "$PWD/apart/link"
+godwit exec --node n3 --dir / uname -n
+END
+mkdir -m 777 apart covered && echo shared >covered/file
+on n1 ln -s /run/both/file /run/both/link
+on n2 mount -t tmpfs none "$PWD/covered"
+for n in n1 n2; do
+	# shellcheck disable=SC2016 # expanded in the node
+	on $n sh -c 'for d in "$0/apart" /dev/shm; do mount -t tmpfs -o mode=777 none "$d" && uname -n >"$d/file"; done' "$PWD"
+done
+sees() { g sh -c "rm -f apart/made apart/link; $1 sh sees; cat apart/made; readlink apart/link" 2>&1 </dev/null; }
+is "under every path" "$(sees env)" "$(sees 'godwit exec --from n2')"
+is "there" n2 "$(g godwit exec --from n2 uname -n 2>&1)"
+# Another boot id makes n2 another machine, which has no disk in common with n1.
+echo another >"$work/boot_id"
+on n2 mount --bind "$work/boot_id" /proc/sys/kernel/random/boot_id
+on n1 mount -t tmpfs -o mode=777 none /run/only-here
+is "also on another machine" "$(sees env)" "$(sees 'godwit exec --from n2')"
+is "whose programs are the caller's" fuseblk "$(g godwit exec --from n2 stat -f -c %T /usr/bin 2>&1 | sed 's/^fuse$/fuseblk/')"
+on n2 umount /proc/sys/kernel/random/boot_id
+on n1 umount /run/only-here
+on n1 sh -c 'echo one two >/run/both/words'
+is "descriptors, too" "one/ two" "$(g sh -c '{ godwit exec --from n2 sh -c "head -c 3 <&3"; printf /; cat <&3; } 3</run/both/words' 2>&1)"
+is "a named node keeps its own" n2 "$(x cat "$PWD/apart/file")"
+is "no privilege is to be had" "0000000000000000 1" "$(g godwit exec --from n2 sed -n 's/^\(CapPrm\|NoNewPrivs\):.//p' /proc/self/status | xargs)"
+says "a named pipe stays here" 125 "meet is a named pipe of this node" g godwit exec --from n2 sh -c 'cat <meet'
+says "a privileged program" 125 "su is a privileged program" g godwit exec --from n2 su --version
+says "and a caller with mounts of its own" 125 "mounts or a group of its own" on n1 unshare -m godwit exec --from n2 true
+for n in n1 n2; do on $n umount /dev/shm "$PWD/apart"; done
+on n2 umount "$PWD/covered"
+
 echo "# rights"
 is "the same as here" "$(g grep ^Cap /proc/self/status)" "$(g godwit exec --node n2 grep ^Cap /proc/self/status)"
 is "no unit takes any from them" "" "$(grep -E '^(CapabilityBoundingSet|NoNewPrivileges|AmbientCapabilities)=' "$lib/../../packaging/systemd/godwit-launcher.service.in")"

@@ -210,8 +210,15 @@ def typed_ahead():
     check('it begins', t.until(b'ready'), t.text)
     t.key(b'one\rtwo\r')
     check('it ends', t.until(b'ended'), t.text)
-    t.key(b'three\r')
-    check('what it has not read is lost', t.until(b'next: three') and t.waits() == 0, t.text)
+    check('what it has not read is for the next program', t.until(b'next: two') and t.waits() == 0, t.text)
+    t = Terminal('--no-tty', 'sh', '-c', 'echo ready; read x', script=script)
+    check('it begins', t.until(b'ready'), t.text)
+    t.key(b'one\rtwo\r')
+    check('also without a terminal there', t.until(b'next: two') and t.waits() == 0, t.text)
+    t = Terminal('sh', '-c', 'echo ready; read x', script='setsid -w setpriv --reuid games --regid games --clear-groups "$@"; :')
+    check('it begins', t.until(b'ready'), t.text)
+    t.key(b'one\rtwo\r')
+    check('keys that the kernel does not take back are shown', t.until(b'program): two') and t.waits() == 0, t.text)
     t = Terminal('--no-stdin', 'true', script='echo ready; read -r x; ' + script)
     check('the script begins', t.until(b'ready'), t.text)
     t.key(b'one\rtwo\r')
@@ -219,13 +226,10 @@ def typed_ahead():
 
 
 def reader_left_behind():
-    on_n2 = [os.path.join(BIN, 'godwit'), 'sandbox', 'on', '--name', NAME, 'n2']
-    t = Terminal('bash', '-c', 'trap "" HUP; exec -a reader cat <&0 &', script='"$@"; echo ended $?; read -r x; echo "next: $x"; read -r')
-    check('the command ends', t.until(b'ended 0'), t.text)
+    t = Terminal('bash', '-c', 'trap "" HUP; { cat; cat; echo no more input; } <&0 &', script='"$@"; echo ended $?; read -r x; echo "next: $x"; read -r')
+    check('the reader gets the end of input', t.until(b'no more input'), t.text)
     t.key(b'line\r')
     check('what is typed goes to the caller', t.until(b'next: line'), t.text)
-    reader = subprocess.run([*on_n2, 'pgrep', '-f', '^reader$|-a reader cat'], capture_output=True, text=True).stdout.split()
-    check('the reader waits until it is killed', reader and subprocess.run([*on_n2, 'kill', *reader]).returncode == 0)
     t.key(b'\r')
     t.waits()
 

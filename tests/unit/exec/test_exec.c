@@ -17,6 +17,7 @@
 #include "exec/descriptors.h"
 #include "exec/frames.h"
 #include "exec/input.h"
+#include "exec/mounts.h"
 #include "exec/place.h"
 #include "wire/reasons.h"
 
@@ -190,6 +191,53 @@ static void some_commands_need_no_directory(void **state)
 	assert_int_equal(chdir("/"), 0);
 }
 
+static void read_table(struct mounts *ret, const char *text)
+{
+	char path[40];
+	int p[2];
+
+	assert_int_equal(pipe(p), 0);
+	assert_int_equal(write(p[1], text, strlen(text)), strlen(text));
+	(void)close(p[1]);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", p[0]);
+	assert_int_equal(mounts_read(ret, path), 0);
+	(void)close(p[0]);
+}
+
+static void mounts_are_the_same_only_with_proof(void **state)
+{
+	static const struct {
+		const char *path;
+		bool on_one_kernel, on_two;
+	} cases[] = {
+	    {"/", true, false},     {"/usr/bin", true, false}, {"/run", false, false}, {"/run/hidden", false, false},
+	    {"/runs", true, false}, {"/a b", false, false},    {"/srv", false, false}, {"/home", false, false},
+	    {"/opt/x", true, true}, {"/near", false, false},   {"/ceph", true, true}};
+	struct mounts a, b;
+
+	read_table(&a, "2 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n"
+		       "3 2 0:9 / /run/hidden rw - tmpfs tmpfs rw\n"
+		       "4 2 0:10 / /run rw - tmpfs tmpfs rw\n"
+		       "5 2 0:11 / /a\\040b rw - tmpfs tmpfs rw\n"
+		       "6 2 0:12 / /home rw - nfs4 server:/home rw,addr=10.0.0.1\n"
+		       "7 2 0:13 / /opt ro - nfs4 server:/opt ro,addr=10.0.0.1,x\n"
+		       "8 2 0:14 / /near ro - nfs4 server:/near ro,addr=10.0.0.1\n"
+		       "9 2 0:15 / /ceph rw - ceph 10.0.0.2:/ rw\n");
+	read_table(&b, "12 11 8:1 / / rw - ext4 /dev/sda1 rw\n"
+		       "13 12 0:9 / /run/hidden rw - tmpfs tmpfs rw\n"
+		       "14 12 8:1 /other /srv rw - ext4 /dev/sda1 rw\n"
+		       "16 12 0:22 / /home rw - nfs4 server:/home rw,addr=10.0.0.1\n"
+		       "17 12 0:23 / /opt ro - nfs4 server:/opt ro,addr=10.0.0.1\n"
+		       "18 12 0:24 / /near ro - nfs4 server:/near ro,addr=10.0.0.11\n"
+		       "19 12 0:25 / /ceph rw - ceph 10.0.0.2:/ rw\n");
+	for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+		if (mounts_agree(&a, &b, cases[i].path, true) != cases[i].on_one_kernel ||
+		    mounts_agree(&a, &b, cases[i].path, false) != cases[i].on_two)
+			fail_msg("%s", cases[i].path);
+	mounts_release(&a);
+	mounts_release(&b);
+}
+
 static void frames_come_in_pieces(void **state)
 {
 	struct wire_exec_signal m = {.id = 5, .signo = 15, .group = 1}, got;
@@ -271,7 +319,7 @@ static void a_file_is_opened_again(void **state)
 	assert_int_equal(descriptor_print(&d, word), 0);
 	assert_int_equal(descriptor_scan(&said, word), 0);
 	assert_memory_equal(&d, &said, sizeof(d));
-	again = descriptor_open(&said, &e);
+	again = descriptor_open(&said, nullptr, &e);
 	assert_true(again >= 0 && lseek(again, 0, SEEK_CUR) == 4);
 	(void)close(again);
 	there = d; /* another machine, whose disk happens to have the same numbers; then a server that both see */
@@ -283,7 +331,7 @@ static void a_file_is_opened_again(void **state)
 	assert_false(descriptor_same(&d, &there));
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(mkfifo(path, 0600), 0); /* does not hold us up */
-	assert_true(descriptor_open(&said, &e) < 0);
+	assert_true(descriptor_open(&said, nullptr, &e) < 0);
 	assert_non_null(strstr(e.text, path));
 	assert_int_equal(unlink(path), 0);
 	(void)close(fd);
@@ -338,6 +386,7 @@ int main(void)
 	    cmocka_unit_test(a_directory_that_is_not_there_is_told),
 	    cmocka_unit_test(any_directory_will_do_if_the_user_says_so),
 	    cmocka_unit_test(some_commands_need_no_directory),
+	    cmocka_unit_test(mounts_are_the_same_only_with_proof),
 	    cmocka_unit_test(a_file_is_opened_again),
 	    cmocka_unit_test(a_pipe_keeps_what_is_not_read),
 	    cmocka_unit_test(frames_come_in_pieces),
