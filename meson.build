@@ -50,6 +50,7 @@ jansson_dep = dependency('jansson')
 capng_dep = dependency('libcap-ng')
 seccomp_dep = dependency('libseccomp', version : '>=2.5.2')
 inih_dep = dependency('inih')
+pam_dep = dependency('pam')
 # Linked in, as releases of one distribution have it under different names.
 fuse_dep = dependency('fuse3', version : '>=3.10', static : get_option('b_sanitize') == 'none')
 cmocka_dep = dependency('cmocka', required : get_option('tests') == 'true')

@@ -15,7 +15,7 @@ Summary: Running programs move between the machines of a cluster
 License: GPL-2.0-or-later
 ExclusiveArch: x86_64 aarch64
 BuildRequires: gcc >= 16, meson >= 1.0, python3, scdoc, systemd-rpm-macros
-BuildRequires: pkgconfig(openssl) >= 3.0, pkgconfig(libzstd), pkgconfig(jansson), pkgconfig(libcap-ng), pkgconfig(libseccomp), pkgconfig(inih), pkgconfig(ncursesw), pkgconfig(fuse3)
+BuildRequires: pkgconfig(openssl) >= 3.0, pkgconfig(libzstd), pkgconfig(jansson), pkgconfig(libcap-ng), pkgconfig(libseccomp), pkgconfig(inih), pkgconfig(pam), pkgconfig(ncursesw), pkgconfig(fuse3)
 Requires: systemd
 Requires(post): systemd
 Requires(preun): systemd

@@ -10,8 +10,6 @@ foreach name : ['godwitd', 'godwit-launcher', 'godwit-guests', 'godwit-helpers',
   configure_file(input : 'systemd/@0@.service.in'.format(name), output : name + '.service', configuration : units,
     install : true, install_dir : 'lib/systemd/system')
 endforeach
-configure_file(input : 'apparmor.in', output : 'godwit-executor', configuration : units, install : true,
-  install_dir : get_option('datadir') / 'godwit' / 'apparmor')
 configure_file(input : 'finish-install.in', output : 'finish-install', configuration : units, install : true,
   install_mode : 'rwxr-xr-x', install_dir : helpers_dir)
 install_data('upgrade', install_mode : 'rwxr-xr-x', install_dir : helpers_dir)

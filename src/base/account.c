@@ -7,6 +7,7 @@
 #include <security/pam_appl.h>
 #include <shadow.h>
 #include <string.h>
+#include <unistd.h>
 #include "system_account.h"
 
 static int answer_nothing(int n, const struct pam_message **messages, struct pam_response **ret, void *arg)
@@ -18,8 +19,11 @@ static pam_handle_t *start_pam(const char *user)
 {
 	static const struct pam_conv conversation = {.conv = answer_nothing};
 	pam_handle_t *pam = nullptr;
+	/* Without a file of its own a service counts as "other", which refuses everybody where there is "system-auth".
+	 */
+	bool borrows = access("/etc/pam.d/godwit", F_OK) < 0 && access("/etc/pam.d/system-auth", F_OK) == 0;
 
-	return pam_start("godwit", user, &conversation, &pam) == PAM_SUCCESS ? pam : nullptr;
+	return pam_start(borrows ? "system-auth" : "godwit", user, &conversation, &pam) == PAM_SUCCESS ? pam : nullptr;
 }
 
 /* System accounts have no shell as a rule, and are allowed one by one. */
@@ -53,8 +57,7 @@ int account_check(const char *user, struct err *e)
 			       user);
 	pam = start_pam(user);
 	if (!pam)
-		return err_set(e, -EPERM, "the account %s cannot be checked; root should repair /etc/pam.d/godwit",
-			       user);
+		return err_set(e, -EPERM, "the account %s cannot be checked; root should repair /etc/pam.d", user);
 	r = pam_acct_mgmt(pam, PAM_SILENT);
 	(void)pam_end(pam, r);
 	if (r == PAM_SUCCESS || is_only_in_passwd(user))

@@ -4,7 +4,7 @@ cli_sources = files(
     'admin/left.c', 'admin/node.c', 'admin/renew_key.c', 'admin/token.c',
   'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
     'core/trace_watch.c',
-  'exec/broker.c', 'exec/exec.c', 'exec/signals.c', 'exec/streams.c',
+  'exec/broker.c', 'exec/exec.c', 'exec/local.c', 'exec/signals.c', 'exec/streams.c',
   'make/jobs.c', 'make/make.c', 'make/nodes.c', 'make/progress.c', 'make/recipe.c', 'make/recipe_cc.c', 'make/recipe_failed.c',
     'make/recipe_held.c', 'make/recipe_shared.c', 'make/recipe_system.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
   'process/adopt.c', 'process/attend.c', 'process/auto.c', 'process/checkpoint.c', 'process/cut_output.c', 'process/inherited.c', 'process/log.c',

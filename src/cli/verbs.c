@@ -193,18 +193,18 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "exec", .args = "COMMAND [ARGUMENT...]", .summary = "execute a command on another node",
 		.text = "The command is started over there, as the same user, in the same directory, with this environment, umask, limits and "
-			"niceness; its input and output, signals and the terminal are those of this command. What it opens it opens there: the "
+			"niceness; its input and output, signals and the terminal are those of this command. If Godwit chooses the node, the command has this node's files, or else runs here. On a node that --node names it opens that node's files: the "
 			"directory must be shared by the nodes, and that is checked, unless --dir names another one, --own-dir lets it use this one over "
 			"the network, or the command does not look at it, as uname or date. Input that it does not read is left to the next command. Nothing is migrated.\n\n"
 			"Without --node or --from the least loaded node of the cluster is taken; when that is this one, the command simply runs here. "
 			"The exit code is the command's own; if a signal ends it, the same signal ends this command. 125 means that godwit failed, or "
-			"that the link was lost, 126 that the command cannot be executed, 127 that there is none. When this command "
-			"ends, the other does, and all that it has started.",
+			"that the link was lost, 126 that the command cannot be executed, 127 that there is none. If this command "
+			"is killed, so is the other, with all that it has started.",
 		.options = OPTIONS({'n', "node", "NODE", "on that node"},
 			{0, "from", "NODE,NODE...", "on the least loaded of these"},
 			{0, "best", NULL, "on the least loaded of all, which is the default"},
 			{0, "dir", "DIR", "begin in that directory of the node, which need not be shared, instead of this one"},
-			{0, "own-dir", NULL, "where the node does not share this directory, use it over the network"},
+			{0, "own-dir", NULL, "where the named node does not share this directory, use it over the network"},
 			{0, "or-local", NULL, "run it here, and say so, when it cannot be begun there"},
 			{0, "no-stdin", NULL, "read nothing here: its standard input is empty"},
 			{0, "no-tty", NULL, "no terminal there, also when there is one here"},

@@ -178,10 +178,11 @@ static int like_another(int fd)
 	return 0;
 }
 
-static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *const argv[], bool strict, struct err *e)
+static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *const argv[], const char *script,
+		   bool strict, struct err *e)
 {
 	static struct descriptor d;
-	bool needed = is_named(fd, argv) || is_ours(fd);
+	bool needed = is_named(fd, argv) || is_named(fd, (char *[]){(char *)(uintptr_t)script, nullptr}) || is_ours(fd);
 	int same = like_a_stream(open, fd, false), r = same < 0 ? descriptor_look(&d, fd) : 0;
 
 	if (r < 0) /* opened anew, a terminal or pipe still is what one of the three is */
@@ -196,12 +197,12 @@ static int add_one(struct given *g, size_t *n, unsigned open, int fd, char *cons
 	g->unsure |= !needed && same < 0;
 	if (r == 0 && same < 0 && check_offset(&d, strict, e) < 0)
 		return e->code;
-	d.needed |= strict;
+	d.needed |= strict && r == 0;
 	if (r == 0 && fd < DESCRIPTORS_END && *n < DESCRIPTORS_MAX)
 		r = add(g, n, &d);
 	else if (r == 0)
 		r = -EMFILE;
-	if (r == 0 || !d.needed)
+	if (r == 0 || !needed)
 		return 0;
 	if (r == -EMFILE)
 		return err_set(e, r,
@@ -220,7 +221,8 @@ void given_release(struct given *g)
 	free(take_ptr(g->words));
 }
 
-int given_find(struct given *ret, unsigned open, bool input, char *const argv[], bool strict, struct err *e)
+int given_find(struct given *ret, unsigned open, bool input, char *const argv[], const char *script, bool strict,
+	       struct err *e)
 {
 	_cleanup_closedir_ DIR *dir = opendir("/proc/self/fd");
 	const struct dirent *de;
@@ -238,7 +240,7 @@ int given_find(struct given *ret, unsigned open, bool input, char *const argv[],
 		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, NULL, 10);
 		/* What we have opened ourselves closes when a program is executed, so nobody gave it to us. */
 		if (fd > 2 && !(fcntl(fd, F_GETFD) & FD_CLOEXEC))
-			r = add_one(ret, &n, open, fd, argv, strict && fd < SCRIPTS_END, e);
+			r = add_one(ret, &n, open, fd, argv, script, strict && fd < SCRIPTS_END, e);
 	}
 	if (!n)
 		given_release(ret);

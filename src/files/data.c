@@ -195,6 +195,7 @@ static void note_reserve(struct file *f, const struct wire_files_answer *a, uint
 static void set_up(struct call *c, const struct wire_files_answer *a, struct inode *i, const struct wire_file_entry *e)
 {
 	struct file *f = c->file;
+	bool in_use = i->files;
 
 	file_opened(f, i);
 	tree_is_now(c->tree, i, e);
@@ -213,6 +214,10 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	if (f->kept && !c->fi.keep_cache && a->data.len == e->size) {
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
 		c->fi.keep_cache = store(c->tree, i, &a->data);
+	}
+	if (i->shared_memory && !f->kept) {
+		c->fi.direct_io = false;
+		c->fi.keep_cache = in_use;
 	}
 	i->was_open = true;
 	if (a->kept & FILES_CLAIMED)
@@ -314,6 +319,13 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	ask_open(c, &m, error, opened);
 }
 
+static bool is_shared_memory(const struct inode *i)
+{
+	char path[PATH_MAX + 1];
+
+	return i->verbatim && inode_path(i, nullptr, path) == 0 && !strncmp(path, "/dev/shm/", strlen("/dev/shm/"));
+}
+
 static void created(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
@@ -328,6 +340,7 @@ static void created(void *arg, const struct wire_files_answer *a)
 		call_fail(c, a->error ? a->error : ENOMEM);
 		return;
 	}
+	i->shared_memory = is_shared_memory(i);
 	set_up(c, a, i, &e);
 	p.ino = (uintptr_t)i;
 	tree_stat(i, &e, &p.attr);

@@ -38,6 +38,7 @@ struct inode {
 	bool verbatim; /* it lies in the view of FILES_VERBATIM */
 	bool directory;
 	bool mount_point; /* submounts.h */
+	bool shared_memory; /* a remote command has created it in /dev/shm, and its processes may map it */
 	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
 	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */

@@ -266,6 +266,18 @@ static void rename_name(fuse_req_t req, fuse_ino_t parent, const char *name, fus
 	ask_in_directory(c, &m, renamed);
 }
 
+/* sem_open() maps a file under a temporary name, and then links it. Who opens the new name must get the same pages. */
+static void linked(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+	const struct inode *i = c->inode;
+	char name[NAME_MAX + 1];
+
+	if (!a->error && i->shared_memory && i->name && snprintf(name, sizeof(name), "%s", i->name) > 0)
+		(void)!inode_rename(&c->tree->inodes, i->parent, name, c->parent, c->name, false);
+	reply_entry(c, a);
+}
+
 static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name)
 {
 	struct wire_files_ask m = {.what = FILES_LINK};
@@ -287,7 +299,8 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 	tree_doubt(c->tree, i);
 	m.owner = inode_identity(i);
 	m.size = inode_identity_as_parent(c->parent);
-	call_ask(c, &m, reply_entry);
+	c->inode = tree_inode(ino);
+	call_ask(c, &m, linked);
 }
 
 void names_ops(struct fuse_lowlevel_ops *ops)

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include "../base/clock.h"
+#include "../base/confinement.h"
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "files.h"
@@ -442,7 +443,13 @@ int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, rem
 	struct remote_call unused;
 	struct buf *to;
 	int n;
+	struct err e = {};
 
+	/* A confined process keeps the files that it was given, but opens none. */
+	if (thread && m->path.len && confinement_check_often(thread, &e) < 0) {
+		log_some(LOG_INFO_, "process %d gets no files of %s: %s", thread, r->node, e.text);
+		return EACCES;
+	}
 	if (r->state == REMOTE_LOST)
 		return r->error;
 	m->id = fn ? call_new(r, thread, fn, arg) : 0;

@@ -384,20 +384,20 @@ static enum exec_result bring_directory(struct exec_session *s, enum exec_result
 	return exec_attempt(s, e);
 }
 
-/* Returns -errno with e if another node could not give the command what it finds here. A command that may stay goes
- * only if nothing at all speaks against it. */
+/* Returns -errno with e if another node could not give the command what it finds here. */
 static int prepare_to_leave(struct exec_session *s, bool may_stay, struct err *e)
 {
+	const char *script = s->view ? exec_read_script(s->argv) : "";
 	bool input = s->open & ~s->null & 1;
 
-	if (s->view && exec_check_words(s->argv, e) < 0)
+	if (s->view && exec_check_words(s->argv, script, e) < 0)
 		return e->code;
 	/* Keys that are typed ahead are sent to the command, and those that it leaves must come back. */
 	if (may_stay && input && isatty(0) && exec_in_foreground() && !(s->tty && exec_can_retype()))
 		return err_set(
 		    e, -ENOTTY,
 		    "another node would take keys that are meant for the next program (avoid that with --no-stdin)");
-	return given_find(&s->given, s->open, input && !(s->tty & 1), s->argv, may_stay, e);
+	return given_find(&s->given, s->open, input && !(s->tty & 1), s->argv, script, may_stay, e);
 }
 
 /* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */

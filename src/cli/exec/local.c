@@ -87,29 +87,26 @@ static int check_text(const char *text, struct err *e)
 	return 0;
 }
 
-static int check_script(const char *path, bool needs_mark, struct err *e)
+const char *exec_read_script(char *const argv[])
 {
 	static char text[SCRIPT_MAX];
-	struct stat st;
-
-	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || file_read_small(path, text, sizeof(text)) <= 0)
-		return 0;
-	return needs_mark && strncmp(text, "#!", 2) != 0 ? 0 : check_text(text, e);
-}
-
-int exec_check_words(char *const argv[], struct err *e)
-{
 	const char *name = basename(argv[0]);
 	bool is_shell = !strcmp(name, "sh") || !strcmp(name, "bash") || !strcmp(name, "dash");
 	char path[PATH_MAX];
 	struct stat st;
+	bool found = is_shell ? argv[1] && stat(argv[1], &st) == 0 : find_program(argv[0], path, &st);
 
+	if (!found || !S_ISREG(st.st_mode) || file_read_small(is_shell ? argv[1] : path, text, sizeof(text)) <= 0)
+		return "";
+	return is_shell || !strncmp(text, "#!", 2) ? text : "";
+}
+
+int exec_check_words(char *const argv[], const char *script, struct err *e)
+{
 	for (size_t i = 0; argv[i]; i++) {
 		/* A program such as env or nice has the real one among its first arguments. */
 		if (check_word(argv[i], i < 4, e) < 0 || (strpbrk(argv[i], SEPARATORS) && check_text(argv[i], e) < 0))
 			return e->code;
 	}
-	if (is_shell && argv[1])
-		return check_script(argv[1], false, e);
-	return find_program(argv[0], path, &st) ? check_script(path, true, e) : 0;
+	return check_text(script, e);
 }

@@ -20,8 +20,10 @@ int exec_broker(const char *control, struct err *e) _must_check_;
 int exec_own_broker(const char *control, struct err *e) _must_check_; /* the same, for this command alone */
 
 /* local.c */
+/* Returns the start of the script that the command runs, in a static buffer; "" if it runs none. */
+const char *exec_read_script(char *const argv[]);
 /* Returns 0, or -EXDEV with e if the command names something that only this node can give it. */
-int exec_check_words(char *const argv[], struct err *e) _must_check_;
+int exec_check_words(char *const argv[], const char *script, struct err *e) _must_check_;
 
 #define EXEC_TAIL 16384
 

@@ -47,7 +47,6 @@
 #endif
 
 #define LOCAL_DAEMON "/usr/local/sbin/godwitd"
-#define PROFILE "/etc/apparmor.d/godwit-executor"
 
 static bool has_systemd(void)
 {
@@ -543,36 +542,6 @@ static void probe_files(struct node *n, struct finding *f)
 		probe_tree(n, f);
 }
 
-static bool is_set_to(const char *path, int value)
-{
-	char text[32];
-
-	return file_read_small(path, text, sizeof(text)) > 0 && atoi(text) == value;
-}
-
-/* An executor makes one for a command that is to see its caller's directory: src/exec/far.c. */
-static void probe_user_namespaces(struct node *n, struct finding *f)
-{
-	static const char cost[] = "only root's commands can run here in a directory that is not shared";
-
-	if (access("/proc/self/ns/user", F_OK) < 0)
-		set_finding(f, WARN, "use a kernel with CONFIG_USER_NS", "the kernel has no user namespaces: %s", cost);
-	else if (is_set_to("/proc/sys/user/max_user_namespaces", 0))
-		set_finding(f, WARN, "raise user.max_user_namespaces by sysctl", "no user namespace is allowed: %s",
-			    cost);
-	else if (is_set_to("/proc/sys/kernel/unprivileged_userns_clone", 0))
-		set_finding(f, WARN, "sysctl kernel.unprivileged_userns_clone=1",
-			    "users may make no user namespace: %s", cost);
-	else if (!is_set_to("/proc/sys/kernel/apparmor_restrict_unprivileged_userns", 1))
-		set_finding(f, OK, "", "commands of other nodes can be given their caller's directory");
-	else if (access(PROFILE, F_OK) < 0 || access("/etc/apparmor.d/disable/godwit-executor", F_OK) == 0)
-		set_finding(f, WARN, "run finish-install, which lies beside godwit-launcher; it installs " PROFILE,
-			    "AppArmor restricts user namespaces, and godwit-executor has no profile: %s", cost);
-	else
-		set_finding(f, OK, "",
-			    "AppArmor restricts user namespaces, and " PROFILE " allows them to godwit-executor");
-}
-
 static const struct probe {
 	const char *name;
 	void (*fn)(struct node *n, struct finding *f);
@@ -589,7 +558,6 @@ static const struct probe {
     {"kernel.clocksource", probe_clocksource},
     {"kernel.ptrace", probe_ptrace},
     {"kernel.namespaces", probe_namespaces},
-    {"kernel.user-namespace", probe_user_namespaces},
     {"kernel.pids", probe_pids},
     {"kernel.processes", probe_proc},
     {"kernel.time-namespace", probe_time_namespace},

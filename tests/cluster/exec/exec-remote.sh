@@ -455,9 +455,18 @@ on n2 umount /proc/sys/kernel/random/boot_id
 on n1 umount /run/only-here
 on n1 sh -c 'echo one two >/run/both/words'
 is "descriptors, too" "one/ two" "$(g sh -c '{ godwit exec --from n2 sh -c "head -c 3 <&3"; printf /; cat <&3; } 3</run/both/words' 2>&1)"
+cat >pool.py <<'END'
+import multiprocessing
+if __name__ == '__main__':
+    with multiprocessing.get_context('spawn').Pool(2) as pool:
+        print(sum(pool.map(abs, [-1, -2])))
+END
+is "semaphores in the caller's /dev/shm" 3 "$(g godwit exec --from n2 "$python" pool.py 2>&1)"
 is "a named node keeps its own" n2 "$(x cat "$PWD/apart/file")"
 is "no privilege is to be had" "0000000000000000 1" "$(g godwit exec --from n2 sed -n 's/^\(CapPrm\|NoNewPrivs\):.//p' /proc/self/status | xargs)"
 says "a named pipe stays here" 125 "meet is a named pipe of this node" g godwit exec --from n2 sh -c 'cat <meet'
+echo 'cat <&5' >reads5
+says "so does a pipe that a script reads" 125 "descriptor 5 of the command is a pipe" g bash -c 'exec 5< <(echo x); godwit exec --from n2 sh reads5; exit'
 says "a privileged program" 125 "su is a privileged program" g godwit exec --from n2 su --version
 says "and a caller with mounts of its own" 125 "mounts or a group of its own" on n1 unshare -m godwit exec --from n2 true
 for n in n1 n2; do on $n umount /dev/shm "$PWD/apart"; done

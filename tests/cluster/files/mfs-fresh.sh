@@ -79,11 +79,11 @@ echo "# a command that stays"
 on n1 mkdir -m 777 /run/only-here
 start load n1 sh -c 'for i in $(seq $(($(nproc) * 2))); do nice sh -c "while [ -d $PWD ] && [ ! -e stop ]; do :; done" & done; wait'
 expect_soon "another node is the best" n1 Place '{}' 'not r["self"]'
-stays() { g sh -c 'cd /run/only-here && godwit exec sh -c "echo ran"' >"$work/out" 2>"$work/err" && [ -s "$work/err" ]; }
+stays() { g sh -c 'cd /run/only-here && mkfifo pipe.$$ && godwit exec sh -c "echo ran" pipe.$$' >"$work/out" 2>"$work/err" && [ -s "$work/err" ]; }
 wait_for "it runs" 60 stays
 touch stop
 is "with its own output" ran "$(cat "$work/out")"
-has "and says why it runs here" "the command runs here (--own-dir" "$(cat "$work/err")"
+has "and says why it runs here" "the command runs here" "$(cat "$work/err")"
 
 cd /
 result

@@ -65,14 +65,10 @@ def start_old(m, units):
 
 
 def profiles(m):
-    """With a stand-in for AppArmor's parser."""
     m.run('mkdir', '-p', '/etc/apparmor.d')
-    m.run('rm', '-f', PROFILE)
-    for status, there in (1, False), (0, True):
-        m.run('install', '/dev/stdin', '/usr/local/sbin/apparmor_parser', stdin=f'#!/bin/sh\nexit {status}\n')
-        m.run(FINISH)
-        must(f'a parser that ends with {status}: the profile is {"" if there else "not "}installed', (m.ask('test', '-e', PROFILE).returncode == 0) == there)
-    must('it is for the installed executor', 'profile godwit-executor /usr/libexec/godwit/godwit-executor ' in m.run('cat', PROFILE))
+    m.run('ln', '-sf', '/usr/share/godwit/apparmor/godwit-executor', PROFILE)
+    m.run(FINISH)
+    must('the AppArmor profile of earlier versions is removed', m.ask('test', '-L', PROFILE).returncode == 1)
 
 
 def main(units, folder):
@@ -111,8 +107,6 @@ def main(units, folder):
         fails(m, 'and a mask', 'units', 'godwit-evacuate.service is missing or masked')
 
         profiles(m)
-        m.run('dpkg', '--purge', 'godwit')
-        must('and goes with the package', m.ask('test', '-L', PROFILE).returncode == 1)
 
 
 if __name__ == '__main__':

@@ -64,17 +64,6 @@ on n2 mount --bind "$work/few" /proc/sys/user/max_user_namespaces
 has "no guest needs a user namespace" "namespaces for guests are there" "$(doctor)"
 on n2 mount --bind "$work/few" /proc/sys/user/max_pid_namespaces
 has "each needs one for pids" "only 3 pid namespaces are allowed" "$(doctor)"
-echo 0 >"$work/none"
-on n2 mount --bind "$work/none" /proc/sys/user/max_user_namespaces
-has "commands of other nodes do" "no user namespace is allowed" "$(doctor)"
-on n2 umount /proc/sys/user/max_user_namespaces
-mkdir "$work/kernel"
-echo 1 >"$work/kernel/apparmor_restrict_unprivileged_userns"
-on n2 mount --bind "$work/kernel" /proc/sys/kernel
-if [ ! -e /etc/apparmor.d/godwit-executor ]; then
-	has "and where AppArmor restricts them, a profile" "godwit-executor has no profile" "$(doctor)"
-fi
-on n2 umount /proc/sys/kernel
 if wait_quietly 20 on n2 grep -q ' /run/mfs ' /proc/mounts; then
 	has "the files of other nodes are shown" "can be shown, in /run/mfs" "$(doctor)"
 	on n2 umount -l /run/mfs
