@@ -17,7 +17,7 @@ static const uint64_t needed[OWN__MAX] = {
     /* To mount, to call the daemon as a user, to see why a caller ends, to leave it a note of lost writes, and to find
      * and kill the holders of a lock that has ended. */
     [OWN_FILES] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_SETUID) | RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_CHOWN) |
-		  RIGHT(CAP_DAC_READ_SEARCH) | RIGHT(CAP_KILL),
+		  RIGHT(CAP_DAC_OVERRIDE) | RIGHT(CAP_KILL),
     /* Without the last two, fewer files are known not to be written. */
     [OWN_SHEPHERD] = TRACER | RIGHT(CAP_LEASE) | RIGHT(CAP_CHECKPOINT_RESTORE),
     [OWN_AGENT] = TRACER,

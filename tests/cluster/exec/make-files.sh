@@ -149,7 +149,7 @@ own godwit make -B >"$work/out" 2>"$work/err" || bad "where it is missing: $(cat
 [ "${work#/tmp/}" = "$work" ] || has "not even its name there" " of this node over the network" "$(grep '^  n[23]' "$work/err")"
 is "nothing is left there" 0 "$(on n2 ls -A /tmp | wc -l)"
 for node in n2 n3; do on $node umount /tmp; done
-for node in n2 n3; do on $node umount /run/mfs; done
+for node in n2 n3; do on $node umount -l /run/mfs; done
 own godwit make -B >"$work/out" 2>"$work/err" || bad "without /mfs: $(cat "$work/err")"
 has "without /mfs it runs here, and why is said" "cannot be used from here: " "$(cat "$work/err")"
 on n1 umount "$work/own"

@@ -216,4 +216,15 @@ for at in *range(200), 1 << 62:
     os.lseek(fd, at, os.SEEK_SET)
     assert set(os.listdir(fd)) <= {"nodes", "processes", "self"}
 print(True)' /run/godwit/cluster 2>&1)"
+
+echo "# a server that ends"
+for server in "n2 pgrep -u games godwit-execut" "n1 pgrep -x godwit-files"; do
+	read -r node find <<<"$server"
+	wait_for "the files are there" 30 on -u games n1 test -r "$far/file"
+	start "$node" n1 -u games flock "$far/file" sh -c ': >"$1" && exec sleep 600' sh "$work/$node.locked"
+	wait_for "a user has a lock" 30 test -e "$work/$node.locked"
+	on "$node" sh -c "kill \$($find)"
+	has_ended "on $node ends its holder" "$node"
+	is "by SIGKILL" 137 "$(cat "$work/$node/status")"
+done
 result

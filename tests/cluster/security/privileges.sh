@@ -25,7 +25,7 @@ runs() {
 }
 # shellcheck disable=SC2329 # called by wait_quietly
 has_rights() { [ "$(rights "$1" "pgrep -nx $2")" = "$3" ]; }
-CHOWN=0 DAC_OVERRIDE=1 DAC_READ_SEARCH=2 KILL=5 SETUID=7 PTRACE=19 ADMIN=21 NICE=23 LEASE=28 RESTORE=40
+CHOWN=0 DAC_OVERRIDE=1 KILL=5 SETUID=7 PTRACE=19 ADMIN=21 NICE=23 LEASE=28 RESTORE=40
 bounding=0x$(awk '/^CapBnd/ { print $2 }' /proc/self/status)
 inherited=$(awk '/^NoNewPrivs/ { print $2 }' /proc/self/status)
 
@@ -47,7 +47,7 @@ runs n1 godwit-gate root 1 $DAC_OVERRIDE $KILL $PTRACE $LEASE
 runs n2 godwit-agent root 1 $KILL $PTRACE $NICE
 runs n2 godwit-init root 1 $RESTORE
 if on n1 pgrep -x godwit-files >/dev/null; then
-	runs n1 godwit-files root 1 $CHOWN $DAC_READ_SEARCH $KILL $SETUID $PTRACE $ADMIN
+	runs n1 godwit-files root 1 $CHOWN $DAC_OVERRIDE $KILL $SETUID $PTRACE $ADMIN
 else
 	echo "godwit-files is not tried, as /mfs is not mounted here"
 fi
