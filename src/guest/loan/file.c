@@ -360,6 +360,8 @@ int file_take(struct agent *a, const struct loan_grant *m)
 	if (m->loan.fds_n != 1 || !m->loan.id != (kind == LOAN_DEVICE) ||
 	    t->value[LOAN_TAG_GIVES] > DEVICE_GIVES_RANDOM)
 		return -EPROTO;
+	if (kind == LOAN_WRITE)
+		writes_note_grant(a, t->value[LOAN_TAG_CREDIT]);
 	if (is_contested(a, m))
 		return LOAN_NOT_NOW;
 	if (kind == LOAN_READ && loan_has(t, LOAN_TAG_TICKET) &&

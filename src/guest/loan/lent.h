@@ -46,7 +46,7 @@ struct guest_file {
 	unsigned asks; /* FILE_ASK without an answer yet, of a file that is written */
 	struct guest_device device;
 	uint64_t position, told; /* of the descriptor; as home has it */
-	uint64_t farthest; /* of the places to which it has jumped */
+	bool jumped; /* its next write at the position follows a seek */
 	bool has_position; /* of a written file: these two are valid (position.c) */
 	/* The rest is of LOAN_READ, but for the ring and the cache. */
 	bool notes_read; /* the first one sets the access time of this */
@@ -106,7 +106,10 @@ struct loans {
 	struct pace reading, writing; /* move them, and the one for writing */
 	uint64_t direct_bytes; /* read since loans_direct_bytes() */
 	uint64_t wrote_ns; /* when the agent last answered a write */
-	uint64_t jumped; /* bytes of disk that writes at other places may have taken */
+	bool window_costs; /* the window for writing takes a file, and so needs credit */
+	struct credit { /* for writes to files: FILE_CREDIT */
+		uint64_t bytes, spent, arrived;
+	} credit;
 	uint64_t served; /* calls that were answered, and home was not told of */
 	bool locks; /* closing any descriptor of a file takes the process's locks from it: fcntl_locking(2) */
 	uint64_t spread; /* the last CALL that may have given descriptors to others */
@@ -184,7 +187,8 @@ int writes_flush(struct agent *a) _must_check_;
 int writes_end(struct agent *a) _must_check_; /* the same, but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_effect(struct agent *a); /* others will see what the guest has just done */
-void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to); /* a seek, or a pwrite() */
+int writes_credited(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CREDIT */
+void writes_note_grant(struct agent *a, uint64_t credit); /* LOAN_TAG_CREDIT */
 bool positions_are_movable(const struct guest_file *f); /* of a written file, without a trip */
 int positions_move(struct agent *a, struct guest_file *f, uint64_t to) _must_check_; /* the guest has done so */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);

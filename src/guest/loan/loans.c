@@ -279,7 +279,7 @@ int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *b
 	    {WIRE_CHANNEL_ROOM, channel_room}, {WIRE_CHANNEL_SHORT_CUT, short_cut_offered},
 	    {WIRE_WATCH_TOLD, watches_told},   {WIRE_DIRECT_CONTENT, direct_content},
 	    {WIRE_LONG_REFUSED, long_refused}, {WIRE_LONG_ASK, long_asked},
-	    {WIRE_LONG_PART, long_part},
+	    {WIRE_LONG_PART, long_part},       {WIRE_FILE_CREDIT, writes_credited},
 	};
 
 	for (size_t i = 0; i < ARRAY_SIZE(handlers); i++) {

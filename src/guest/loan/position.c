@@ -42,8 +42,7 @@ static int send_seek(struct agent *a, struct guest_file *f, uint64_t position)
 {
 	const struct wire_loan_sync m = {.loan = f->loan.id, .what = LOAN_SYNC_POSITION, .value = position};
 
-	if (f->loan.kind != LOAN_READ)
-		writes_note_jump(a, f, position);
+	f->jumped = true;
 	f->cached.at = position;
 	return wire_loan_sync_encode(&m, link_out(a->link));
 }

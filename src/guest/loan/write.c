@@ -23,7 +23,6 @@
 #include <sys/syscall.h>
 
 #include "base/clock.h"
-#include "wire/direct.h"
 
 #define TOGETHER (64U << 10) /* so much that was written goes at once; less waits for more, but not for long: */
 #define TOGETHER_NS NSEC_PER_MSEC
@@ -31,10 +30,7 @@
 #define PIPE_SHARE 3 /* of its room a window gets: one more is on its way, and one is being read */
 #define TURN_BYTES (16U << 10) /* so much may go elsewhere between two writes, for those to count as taking turns */
 #define WRITTEN_NS (10 * NSEC_PER_MSEC) /* so long what was written may stay in one */
-/* What writes at other places may take of home's disk, until a trip lets home catch up. A window may add as much
- * again. */
-#define JUMPED_MOST (DIRECT_ROOM / 4)
-#define BLOCK 4096U
+#define WINDOW_JUMPS 256U /* so many seeks and pwrite() calls a window takes: image/x86_64/window.S */
 #define WRITTEN_KINDS (LOANS_FILES | LOANS_OF(LOAN_CHANNEL))
 
 static void on_write_time(void *arg)
@@ -61,13 +57,34 @@ void writes_note_effect(struct agent *a)
 	epoch_note(a->epoch, EPOCH_EFFECT);
 }
 
-void writes_note_jump(struct agent *a, struct guest_file *f, uint64_t to)
+int writes_credited(struct agent *a, const uint8_t *body, size_t n)
 {
-	a->loans->jumped += to > f->farthest ? DIRECT_JUMP : BLOCK;
-	f->farthest = MAX(f->farthest, to);
+	struct wire_file_credit m;
+	int r = wire_file_credit_decode(&m, body, n);
+
+	if (r < 0)
+		return r;
+	a->loans->credit.arrived = MAX(a->loans->credit.arrived, MIN(m.arrived, a->loans->credit.spent));
+	a->loans->credit.bytes = m.credit;
+	return 0;
 }
 
-static int put_written(struct agent *a, struct guest_file *f, const struct wire_file_write *m)
+void writes_note_grant(struct agent *a, uint64_t credit)
+{
+	if (credit < a->loans->credit.bytes)
+		a->loans->credit.arrived = a->loans->credit.spent;
+	a->loans->credit.bytes = credit;
+}
+
+/* Returns what is left of the credit if so much more is spent. */
+static uint64_t credit_after(const struct agent *a, uint64_t cost)
+{
+	const struct credit *c = &a->loans->credit;
+
+	return c->bytes - MIN(c->bytes, c->spent - c->arrived + cost);
+}
+
+static int put_written(struct agent *a, struct guest_file *f, struct wire_file_write *m)
 {
 	int r = positions_before_write(a);
 
@@ -76,8 +93,8 @@ static int put_written(struct agent *a, struct guest_file *f, const struct wire_
 	f->turn.written_at = a->loans->written += m->content.len;
 	if (r < 0 || f->loan.kind == LOAN_DEVICE)
 		return r;
-	if (m->placed)
-		writes_note_jump(a, f, m->at);
+	m->cost = a->loans->credit.spent += m->content.len + (m->placed || f->jumped ? FILE_JUMP_COST : 0);
+	f->jumped &= m->placed;
 	cached_note_write(a, f, m);
 	f->trial -= f->trial > 0;
 	if (!m->placed && f->has_position)
@@ -114,6 +131,11 @@ static struct window_size size_behind(const struct agent *a, struct window_write
 		most = MIN(most, c->out.most / PIPE_SHARE);
 	}
 	now = a->loans->mixed ? now / 2 : channel_write_within(CHANNEL_PIPE, now);
+	if (a->loans->window_costs) {
+		uint64_t jumps = MIN(all.runs, WINDOW_JUMPS) + WINDOW_JUMPS;
+
+		now = MIN(now, credit_after(a, all.bytes + jumps * FILE_JUMP_COST));
+	}
 	most = MIN(a->loans->mixed ? most / 2 : most, WINDOW_BYTES);
 	return (struct window_size){MIN(now, most), most};
 }
@@ -199,7 +221,7 @@ static int move_window(struct agent *a, struct loan *opener)
 	if (r < 0)
 		return r;
 	filled = MAX(all.bytes, all.runs * size.most / WINDOW_RUNS);
-	if (!size.now || a->loans->jumped >= JUMPED_MOST || (!filled && p->every_ns == WRITTEN_NS) ||
+	if (!size.now || (!filled && p->every_ns == WRITTEN_NS) ||
 	    !pace_set(p, a->loop, pace_next(p, filled, size.most / 2 + 1, WRITTEN_NS), on_flush, a))
 		return writes_end(a);
 	return 0;
@@ -252,6 +274,7 @@ static void choose_members(struct agent *a, const struct loan *opener, struct wi
 	bool seeks = !a->loans->long_call; /* a seek may have to wait for that */
 	struct loan *l;
 
+	a->loans->window_costs = false;
 	for (size_t i = 0; (l = loan_next(&a->loans->table, WRITTEN_KINDS, &i));)
 		alone &= l == opener || !takes_turns(a, l);
 	for (size_t i = 0; (l = loan_next(&a->loans->table, WRITTEN_KINDS, &i));) {
@@ -259,6 +282,7 @@ static void choose_members(struct agent *a, const struct loan *opener, struct wi
 
 		turn_of(l)->in_window = joins;
 		o->pipe |= joins && pipe;
+		a->loans->window_costs |= joins && l->kind == LOAN_WRITE;
 		for (unsigned k = 0; joins && k < l->fds_n; k++)
 			to[o->members_n++] = (struct window_member){l->fds[k], seeks && !pipe &&
 										   positions_are_movable(file_of(l))};
@@ -272,8 +296,7 @@ void writes_begin(struct agent *a, const struct seccomp_notif *req, struct loan 
 	struct window_offer o = {.position = position_behind(l, (struct window_writes){0}), .members = members};
 
 	/* What it writes by a mapping is told at each call, to keep the order. */
-	if (turn_of(l)->streak < 2 || a->loans->writes || !windows_table(a) || exclusive_shm_needs_order(a) ||
-	    a->loans->jumped >= JUMPED_MOST)
+	if (turn_of(l)->streak < 2 || a->loans->writes || !windows_table(a) || exclusive_shm_needs_order(a))
 		return;
 	choose_members(a, l, &o, members);
 	o.room = size_behind(a, (struct window_writes){0}).now;
@@ -296,17 +319,16 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return 0;
 	if (!p.bytes)
 		return answer_value(a, req->id, 0); /* it changes nothing, not even a time */
-	if (a->loans->jumped >= JUMPED_MOST) {
-		a->loans->jumped = 0;
-		return 0;
-	}
+	r = writes_end(a);
+	if (r < 0 || (f->loan.kind == LOAN_WRITE && !credit_after(a, p.bytes + FILE_JUMP_COST)))
+		return r;
 	buf_clear(&a->segments);
 	to = buf_reserve(&a->segments, p.bytes);
 	if (!to || iovecs_get(a, &p, 0, to, p.bytes) < 0)
 		return 0; /* home knows how much of it is written */
 	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
-	r = writes_end(a);
-	if (r < 0 || (r = put_written(a, f, &m)) < 0)
+	r = put_written(a, f, &m);
+	if (r < 0)
 		return r;
 	writes_note_effect(a);
 	writes_begin(a, req, &f->loan);

@@ -51,6 +51,7 @@ void lent_give_up(struct shepherd_file *f)
 void lent_remove(struct shepherd *s, struct shepherd_file *f)
 {
 	lent_give_up(f);
+	reserve_release(s, f->reserve);
 	loan_remove(&s->loans->table, &f->loan);
 	free(f);
 }
@@ -281,6 +282,7 @@ void files_forget(struct shepherd *s)
 
 	for (size_t i = 0; (f = lent_next(s, LOANS_FILES, &i));)
 		lent_remove(s, f);
+	reserves_forget(s);
 	long_call_forget(s);
 	free(s->loans->owed);
 	free(s->loans->uses);

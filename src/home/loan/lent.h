@@ -15,6 +15,27 @@
 #define LOANS_FILES (LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN))
 #define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
 
+/* What a file's blocks are charged to. Without quotas, only the device counts. */
+struct account {
+	dev_t dev;
+	uint32_t uid, gid, project;
+};
+
+struct reserve {
+	struct reserve *next;
+	struct account account;
+	int fd;
+	uint64_t bytes;
+	unsigned files; /* that are lent on it */
+};
+
+struct reserves {
+	struct reserve *first;
+	uint32_t credit; /* of the host */
+	uint64_t told; /* `arrived` in the last FILE_CREDIT */
+	struct loop_watch *idle;
+};
+
 /* A loan of LOANS_FILES. A "written" one is any without a lease. */
 struct shepherd_file {
 	struct loan loan;
@@ -23,6 +44,8 @@ struct shepherd_file {
 	bool in_memory; /* a written one is on tmpfs */
 	enum { POSITION_UNKNOWN, POSITION_OWN, POSITION_SHARED } position; /* of a written one */
 	int own; /* ours, with the lease; -1: given up, or a direct file. A written one's is the guest's own */
+	struct reserve *reserve; /* of LOAN_WRITE */
+	unsigned writes; /* that have arrived */
 	uint64_t lent_ns;
 	uint64_t recalled_ns; /* 0: it has not been */
 	uint64_t bytes; /* written since the room was looked at */
@@ -66,6 +89,7 @@ struct loans {
 	struct shepherd_wanted wanted[16];
 	struct channels *channels;
 	struct long_call *long_call; /* that is under way; NULL: none */
+	struct reserves reserves;
 	struct sharers sharers;
 	struct file_systems file_systems;
 };
@@ -147,6 +171,15 @@ bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by
 int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
 int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
 int writes_close_first(struct shepherd *s) _must_check_; /* before one that others may notice */
+
+/* reserve.c */
+struct reserve *reserve_take(struct shepherd *s, int own); /* for one more file. nullptr: no space can be reserved */
+void reserve_release(struct shepherd *s, struct reserve *r); /* r may be nullptr */
+bool reserve_spend(struct reserve *r, uint64_t bytes); /* Frees that much on the disk. False: nothing is left. */
+/* A FILE_WRITE with that cost has been made. */
+int reserves_note_arrival(struct shepherd *s, struct shepherd_file *f, uint64_t cost) _must_check_;
+int reserves_note_trip(struct shepherd *s) _must_check_; /* A write to a lent file has not fitted the credit. */
+void reserves_forget(struct shepherd *s); /* No file is lent any more. */
 
 /* signals.c */
 struct signal_loan *signal_loan_new(void); /* NULL: out of memory */

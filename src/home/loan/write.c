@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writes that the host has answered. Each is made here, in its turn, by the guest's own open file.
- * Promise: the host may answer only while there is much room, so that a write cannot fail. What fails all the same is
- * a late error (late_errors.c). Must not: let it answer for a file with a limit or O_SYNC, or near its quota.
+ * Promise: the host may answer only what a reserve covers (reserve.c), so that a write cannot fail. What fails all the
+ * same is a late error (late_errors.c). Must not: let it answer for a file with a limit or O_SYNC, or on a disk or
+ * under a quota that is nearly full.
  *
  * The page cache that we fill counts against our control group, not the job's. On tmpfs, writes that were answered may
  * exceed the job's limit; later ones are trips until the process comes home.
@@ -63,10 +64,14 @@ static int lend_written(struct deputy *d, int fd, bool trial)
 	if (own < 0 || !writes_cannot_fail(s, own, &st))
 		return 0;
 	like.in_memory = file_is_in_memory(own);
-	f = lent_add(s, like);
-	if (!f)
+	like.reserve = reserve_take(s, own);
+	f = like.reserve ? lent_add(s, like) : NULL;
+	if (!f) {
+		reserve_release(s, like.reserve);
 		return 0;
+	}
 	(void)take_fd(&own);
+	loan_set(&tags, LOAN_TAG_CREDIT, s->loans->reserves.credit);
 	if (trial) {
 		loan_set(&tags, LOAN_TAG_TRIAL, 0);
 		s->loans->described = (struct described){fd, f->own, st};
@@ -102,9 +107,12 @@ int writes_offer_ahead(struct deputy *d, int fd)
 int writes_offer(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
+	const struct shepherd_file *f = lent_by_fd(s, fd);
 	mode_t type;
 	int r;
 
+	if (f && f->reserve)
+		return reserves_note_trip(s);
 	if (!lent_used_often(s, fd, &type))
 		return 0;
 	r = type == S_IFCHR ? devices_offer(d, fd) : 0;
@@ -215,17 +223,25 @@ static int make_pages(struct shepherd *s, const struct shepherd_file *f, const s
 	return writes_make_pages(s, f->loan.fd, at, m->content.len);
 }
 
-/* All of it, or an error. */
-static int write_all(int fd, const struct wire_file_write *m)
+/* Writes all of it, or returns an error. Others may take what the reserve frees, so it frees little at first. */
+static int write_all(const struct shepherd_file *f, const struct wire_file_write *m)
 {
+	uint64_t step = m->content.len + FILE_JUMP_COST;
+	int fd = f->own;
+
 	for (uint32_t done = 0; done < m->content.len;) {
 		const uint8_t *p = m->content.data + done;
 		size_t n = m->content.len - done;
 		ssize_t wrote = m->placed ? pwrite(fd, p, n, (off_t)(m->at + done)) : write(fd, p, n);
+		int error = wrote < 0 ? errno : ENOSPC;
 
-		if (wrote <= 0)
-			return wrote < 0 ? -errno : -ENOSPC;
-		done += (uint32_t)wrote;
+		if (wrote > 0) {
+			done += (uint32_t)wrote;
+			continue;
+		}
+		if ((error != ENOSPC && error != EDQUOT) || !reserve_spend(f->reserve, step))
+			return -error;
+		step *= 2;
 	}
 	return 0;
 }
@@ -260,12 +276,13 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_file_write m;
 	struct shepherd_file *f;
 	int r = writes_close_first(s);
+	uint64_t reserved;
 	int64_t at;
 
 	if (r < 0)
 		return r;
 	f = wire_file_write_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
-	if (!f || f->loan.kind == LOAN_READ)
+	if (!f || f->loan.kind != LOAN_WRITE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
 	if (f->own < 0) /* an earlier one has failed, and the host does not know yet */
@@ -277,17 +294,23 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	effects_before_write(s, f->loan.fd, at);
-	r = write_all(f->own, &m);
+	reserved = f->reserve->bytes;
+	r = write_all(f, &m);
 	if (r == 0)
 		effects_after_write(s, f->loan.fd, at, m.content.len);
 	f->bytes += m.content.len + (m.placed ? DIRECT_JUMP : 0);
 	lent_note_used(s, f->loan.fd, m.content.len);
 	if (r < 0)
 		return take_back(s, f, r);
-	if (f->bytes < ROOM_LOOK / s->loans->table.n)
-		return 0;
-	f->bytes = 0;
-	return writes_have_space(f->own, 0) ? 0 : take_back(s, f, 0);
+	if (f->reserve->bytes < reserved) { /* The recalls must reach the host before any new credit. */
+		r = loans_recall(s, LOANS_OF(LOAN_WRITE));
+		return r < 0 ? r : shepherd_send(s);
+	}
+	if (f->bytes >= ROOM_LOOK / s->loans->table.n) {
+		f->bytes = 0;
+		r = writes_have_space(f->own, 0) ? 0 : take_back(s, f, 0);
+	}
+	return r < 0 ? r : reserves_note_arrival(s, f, m.cost);
 }
 
 int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position)

@@ -46,7 +46,7 @@
 #define ACTION_MASK 24
 #define RUNS (512 << 10) /* struct window_room */
 #define RUNS_MOST 8192
-#define PLACED_RUNS_MOST 1024 /* pwrite() and lseek() begin none beyond: JUMPED_MOST in guest/loan/write.c */
+#define PLACED_RUNS_MOST 256 /* pwrite() and lseek() begin none beyond: WINDOW_JUMPS in guest/loan/write.c */
 #define RUN_START 0 /* struct window_run */
 #define RUN_FD 4
 #define RUN_SHIFT 8

@@ -17,12 +17,12 @@ shows() { wait_for "$1: the terminal says \"$2\"" 60 grep -aq "$2" "$work/$1/ter
 in_log() { on n1 godwit log "$1" | grep -q "$2"; }
 sleeper="perl -e 'open F, q(>>begun); print F qq(\$\$\n); close F; open F, q(>own); print F \$\$; close F; sleep 1000'"
 
-# Without extents a file ends at 16 GiB, and a seek beyond that is answered ahead.
+# Unlike new files, one without extents ends at 16 GiB, and a seek beyond that is answered ahead.
 late_errors() {
 	local how name
 	up 3
 	mkdir "$work/disk"
-	if ! mkfs.ext4 -q -b1024 -O^extent,^64bit "$work/image" 600M >/dev/null || ! on n1 mount -o loop "$work/image" "$work/disk"; then
+	if ! mkfs.ext4 -q -b1024 -O^64bit "$work/image" 600M >/dev/null || ! on n1 mount -o loop "$work/image" "$work/disk"; then
 		echo "no loop device: late errors are skipped"
 		return
 	fi
@@ -33,6 +33,7 @@ def move(to):
 def spoil():
     with open('own', 'w') as f:
         f.write(str(os.getpid()))
+    os.system(f'touch ../disk/{os.getpid()} && chattr -e ../disk/{os.getpid()}')
     move('n2')
     fd = os.open(f'../disk/{os.getpid()}', os.O_RDWR | os.O_CREAT)
     for _ in range(10):
