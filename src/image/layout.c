@@ -218,12 +218,6 @@ static bool is_emptied(const struct image_vma *t)
 	return (t->flags & VMA_NAMELESS) && !(t->flags & VMA_FILED);
 }
 
-/* What is shared here, and private on a host, was made writable there. */
-static uint32_t prot_at_home(const struct image_vma *c, const struct image_vma *t)
-{
-	return (c->flags & VMA_SHARED) && !(t->flags & VMA_NAMELESS) ? t->prot & ~(uint32_t)PROT_WRITE : t->prot;
-}
-
 /* The old and the new together may exceed a limit that the process never did. So near RLIMIT_DATA, what becomes
  * read-only goes first. For vm.max_map_count, whole mappings go before parts, which split one. */
 static unsigned turn_of(const struct builder *b, const struct image_vma *c, uint32_t prot, bool whole)
@@ -236,7 +230,7 @@ static unsigned turn_of(const struct builder *b, const struct image_vma *c, uint
 static int protect_piece(struct builder *b, const struct image_vma *c, const struct image_vma *t, uint64_t start,
 			 uint64_t end, struct err *e)
 {
-	uint32_t prot = is_adapted(b, c, t) && !is_emptied(t) ? prot_at_home(c, t) : c->prot;
+	uint32_t prot = is_adapted(b, c, t) && !is_emptied(t) ? t->prot : c->prot;
 
 	if (prot == c->prot || turn_of(b, c, prot, start == c->start && end == c->end) != b->turn)
 		return 0;

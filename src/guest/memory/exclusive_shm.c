@@ -11,6 +11,7 @@
  * statistics do.
  */
 #include "exclusive_shm.h"
+#include "guest/core/link.h"
 #include "guest/core/memory.h"
 #include "guest/core/threads.h"
 
@@ -20,10 +21,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "image/alone.h"
 
 #define TRIES 20 /* other threads write on meanwhile */
 
+#define HALT_NS NSEC_PER_SEC
 #define ALONE_PARTS 64U
 
 struct alone {
@@ -145,6 +148,19 @@ int exclusive_shm_tell(struct agent *a)
 		a->alone->again = older;
 	}
 	return 1;
+}
+
+/* Home has sent HALT, so the content soon stands still. */
+int exclusive_shm_asked(struct agent *a, const uint8_t *, size_t)
+{
+	uint64_t deadline = clock_mono_ns() + HALT_NS;
+	int r;
+
+	while ((r = exclusive_shm_tell(a)) > 0 && !holds_lock(a) && clock_mono_ns() < deadline)
+		;
+	if (r >= 0)
+		r = wire_file_mapped_encode(&(struct wire_file_mapped){.last = true}, link_out(a->link));
+	return r < 0 ? r : agent_send(a);
 }
 
 bool exclusive_shm_needs_order(const struct agent *a)

@@ -11,6 +11,7 @@ int exclusive_shm_begin(struct agent *a) _must_check_;
 /* Before anything is said that the guest may have done after writing there: home writes it, too. 1: it is written all
  * the time, so that there is no moment to be told of, or a thread holds a robust mutex there; -errno. */
 int exclusive_shm_tell(struct agent *a) _must_check_;
+int exclusive_shm_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_MAPPED_ASK */
 bool exclusive_shm_needs_order(const struct agent *a); /* has it such a file, which must not fall behind its writes? */
 
 #endif

@@ -20,6 +20,7 @@
 #include "dedup.h"
 #include "guest/task/family.h"
 #include "guest/task/stops.h"
+#include "shared_maps.h"
 #include "unmapped.h"
 
 #include <errno.h>
@@ -65,7 +66,7 @@ bool agent_map_pending(const struct agent *a, uint64_t addr)
 }
 
 /* Where mappings begin, from above: at the highest one that is not the stack's or the vdso's. */
-static uint64_t mmap_base(const struct agent *a, const struct image_maps *m)
+uint64_t agent_mmap_base(const struct agent *a, const struct image_maps *m)
 {
 	const struct image_vma *stack = maps_find(m, a->b.head.mm.start_stack);
 	uint64_t room = a->b.head.limit_stack, limit = IMAGE_TASK_END, highest = 0;
@@ -114,13 +115,18 @@ static uint64_t room_nearby(struct agent *a, uint64_t len)
 	return 0;
 }
 
+static bool is_shared(const uint64_t args[6])
+{
+	return (args[3] & MAP_TYPE) != MAP_PRIVATE;
+}
+
 /* The address that the guest's mapping will have. 0: home has to say. */
 static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64_t len, uint64_t *ret)
 {
 	struct agent *a = g->a;
 	struct image_maps m;
 	uint64_t hint = (args[0] + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
-	bool fixed = args[3] & (MAP_FIXED | MAP_FIXED_NOREPLACE_);
+	bool fixed = args[3] & (MAP_FIXED | MAP_FIXED_NOREPLACE_), shared = is_shared(args);
 	int r;
 
 	*ret = args[0];
@@ -128,7 +134,7 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 		return 0;
 	if (fixed && !(args[3] & MAP_FIXED_NOREPLACE_))
 		return 1;
-	if (!fixed && !hint && (*ret = room_nearby(a, len)) != 0)
+	if (!fixed && !hint && !shared && (*ret = room_nearby(a, len)) != 0)
 		return 1;
 	maps_init(&m);
 	r = maps_read(&m, main_tracee(a)->pid, false, NULL);
@@ -144,8 +150,11 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 	} else if (r == 0 && hint_fits(&m, hint, len)) {
 		*ret = hint;
 		r = 1;
+	} else if (r == 0 && shared) {
+		*ret = maps_find_below(&m, shared_maps_area().end, len);
+		r = *ret != 0;
 	} else if (r == 0) {
-		*ret = maps_find_below(&m, mmap_base(a, &m), len);
+		*ret = maps_find_below(&m, agent_mmap_base(a, &m), len);
 		nearby.below = *ret + len;
 		nearby.times = m.n / ROOM_STEPS;
 		r = *ret != 0;
@@ -170,6 +179,8 @@ int agent_map_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	r = choose_address(g, args, len, &at);
 	if (r <= 0)
 		return r;
+	if (is_shared(args) && (at < shared_maps_area().start || at + len > shared_maps_area().end))
+		return 0;
 	if (postcopy_absent(g->a, at, len)) /* home's memory there is about to go */
 		postcopy_finish(g->a);
 	r = capture_ahead_without(&g->a->precopy, at, at + len);
@@ -263,6 +274,7 @@ static int map_here(struct guest_thread *g)
 		r = maps_replace(&a->b.target, &(struct image_vma){.start = c->args[0],
 								   .end = c->args[0] + c->args[1],
 								   .offset = c->args[5],
+								   .flags = is_shared(c->args) ? VMA_SHARED : 0,
 								   .file = error < 0 ? 0 : c->file});
 	if (r == 0 && error == 0)
 		r = missing_cut(&a->b.brought, c->args[0], c->args[0] + c->args[1]);

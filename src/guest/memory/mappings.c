@@ -76,9 +76,12 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 			v->offset = 0;
 		} else if (v->file && m->files[v->file - 1].dev == a->memfd_dev &&
 			   m->files[v->file - 1].ino == a->memfd_ino) {
+			const struct image_vma *had = maps_find(&a->b.target, v->start);
+
 			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
 			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
 			v->flags |= shared_objects_have(a, v->start) ? VMA_AT_HOME : 0;
+			v->flags |= had && had->file == v->file ? had->flags & VMA_SHARED : 0;
 			if (!v->file)
 				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
 		} else if (v->flags & VMA_NAMELESS) {

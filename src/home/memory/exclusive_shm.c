@@ -70,6 +70,7 @@ struct alone {
 	struct buf held; /* an int for each who waits for the process to be home */
 	uint64_t held_ns; /* since when the first of them does */
 	struct loop_watch *late;
+	bool has_last_stores; /* the host has answered FILE_MAPPED_ASK */
 };
 
 struct alone *exclusive_shm_new(void)
@@ -431,7 +432,23 @@ int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n)
 		(void)!tracee_write(main_tracee(s), run.addr, m.content.data + at, bytes);
 		at += bytes;
 	}
+	s->alone->has_last_stores |= r == 0 && m.last;
 	return r;
+}
+
+bool exclusive_shm_is_awaited(const struct shepherd *s)
+{
+	return s->host[0] && !shepherd_on_disk(s) && has_files(s) && !s->alone->has_last_stores;
+}
+
+int exclusive_shm_ask_at_end(struct shepherd *s)
+{
+	int r;
+
+	if (!exclusive_shm_is_awaited(s))
+		return 0;
+	r = wire_halt_encode(&(struct wire_halt){.stopped = true}, link_out(s->link));
+	return r < 0 ? r : wire_file_mapped_ask_encode(&(struct wire_file_mapped_ask){}, link_out(s->link));
 }
 
 static void answer_opener(struct shepherd *s, int fd, bool may)

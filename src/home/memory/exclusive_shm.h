@@ -17,6 +17,9 @@ bool exclusive_shm_has_file(const struct shepherd *s, const struct stat *st); /*
 /* Would the call write such a file by its descriptor, or give that to others? */
 bool exclusive_shm_is_written(const struct deputy *d);
 int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_MAPPED */
+/* The process has ended, perhaps by a signal, and the deputy still has its mappings. */
+int exclusive_shm_ask_at_end(struct shepherd *s) _must_check_;
+bool exclusive_shm_is_awaited(const struct shepherd *s); /* The host may have stores that the files lack. */
 void exclusive_shm_watch(struct shepherd *s); /* the loop runs */
 void exclusive_shm_attend(
     struct shepherd *s); /* now and then while it does not: who has waited for too long is refused */

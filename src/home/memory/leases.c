@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Files that the process maps shared and only reads: on a host it would never see what others write there.
+ * Files that the process maps and does not write by that mapping: on a host it would never see what is written there.
  * Promise: as long as it is away nobody can write them; who wants to is held up by the kernel until it is home, which
  * takes some ms. Must not: hold a lease on a file that nobody needs on a host any more, once the process is home.
  *
- * A read lease, fcntl(2), is only given while nobody has the file open for writing, or mapped so; and an open() for
+ * A read lease (base/leases.h) is only given while nobody has the file open for writing, or mapped so. An open() for
  * writing waits until it is given back, of which SIGIO tells.
  *
- * If the host is silent, a writer goes on after fs.lease-break-time, and the guest misses its writes until it is home.
+ * Private mappings of programs, libraries and packaged files get no lease. Every process has dozens, and to write such
+ * a file in place crashes it at home, too.
+ *
+ * If the host is silent, a writer goes on after a while, and the guest misses its writes until it is home.
  * The leases of a process that ends while it has a young child may last a moment longer.
  */
 #include "leases.h"
@@ -17,6 +20,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -46,6 +50,7 @@ struct leases {
 	size_t n;
 	uint32_t *caches; /* files in s->maps that are nscd's */
 	size_t caches_n;
+	bool has_read_locks; /* since the process was last at home */
 };
 
 struct leases *leases_new(void)
@@ -155,7 +160,14 @@ static bool maps_cache(const struct shepherd *s, const struct image_vma *v, cons
 	return may_be_cache(link) && maps_read_head(s->pid, v, &h, sizeof(h)) && nscd_is_head(&h);
 }
 
-static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
+/* Returns true if a file that gets no lease may be mapped on a host all the same. Git's packs are read-only, for one.
+ */
+static bool may_go_without(const struct stat *st, const char *name, bool shared)
+{
+	return is_packaged(st, name) || (!shared && !(st->st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)));
+}
+
+static int lease_by_path(struct shepherd *s, const char *path, bool shared, size_t *ret)
 {
 	_cleanup_close_ int fd = -1;
 	struct shepherd_lease *v;
@@ -169,35 +181,40 @@ static int lease_by_path(struct shepherd *s, const char *path, size_t *ret)
 		if (strstr(name, may_be_old[i]))
 			return 0;
 	}
-	if (stat(path, &st) == 0 && exclusive_shm_has_file(s, &st)) /* to open it we would wait for ourselves */
-		return -EBUSY;
-	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	if (fd < 0 || fstat(fd, &st) < 0)
-		return -errno;
+	if (stat(path, &st) < 0)
+		return !shared && twin_name(name) ? 0 : -errno;
+	if (!shared && (!S_ISREG(st.st_mode) || is_packaged(&st, name)))
+		return 0;
 	*ret = find_lease(s, &st);
 	if (*ret != LEASE_NONE)
 		return 0;
-	if (is_memory(&st))
+	if (exclusive_shm_has_file(s, &st) || is_memory(&st)) /* to open the former we would wait for ourselves */
 		return -EBUSY;
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	if (fd < 0)
+		return -errno;
 	v = reallocarray(s->leases->v, s->leases->n + 1, sizeof(*v));
 	if (!v)
 		return -ENOMEM;
 	s->leases->v = v;
 	r = lease_take(fd);
 	if (r < 0)
-		return is_packaged(&st, name) && gives_none(r) ? 0 : r;
+		return gives_none(r) && may_go_without(&st, name, shared) ? 0 : r;
 	*ret = s->leases->n;
 	v[s->leases->n++] = (struct shepherd_lease){.fd = take_fd(&fd), .dev = st.st_dev, .ino = st.st_ino};
 	return 0;
 }
 
-int leases_take(struct shepherd *s, int fd, size_t *ret)
+int leases_take(struct shepherd *s, int fd, bool shared, size_t *ret)
 {
+	struct proc_fd info;
 	char link[60];
 
+	if (proc_read_fd(s->pid, fd, &info) < 0 || info.leased || (info.flags & O_ACCMODE) != O_RDONLY)
+		return -EBUSY;
 	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	*ret = LEASE_NSCD;
-	return holds_cache(s, fd, link) ? 0 : lease_by_path(s, link, ret);
+	return shared && holds_cache(s, fd, link) ? 0 : lease_by_path(s, link, shared, ret);
 }
 
 /* By a mapping of our own, as stat(2) tells another device than /proc/PID/maps on Btrfs and overlayfs. */
@@ -230,41 +247,103 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
 		return -EPERM;
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-	return is_file_of(s, v, path) ? lease_by_path(s, path, ret) : -EPERM;
+	return is_file_of(s, v, path) ? lease_by_path(s, path, v->flags & VMA_SHARED, ret) : -EPERM;
+}
+
+static bool is_mapped_as_code(const struct image_maps *m, uint32_t file)
+{
+	for (size_t i = 0; i < m->n; i++) {
+		if (m->v[i].file == file && (m->v[i].prot & PROT_EXEC))
+			return true;
+	}
+	return false;
+}
+
+static bool maps_data(const struct image_maps *m, const struct image_vma *v)
+{
+	return v->file && !(v->flags & (VMA_VDSO | VMA_VVAR | VMA_RING)) &&
+	       ((v->flags & VMA_SHARED) || !is_mapped_as_code(m, v->file));
+}
+
+static bool maps_inode(const struct image_maps *m, uint64_t ino)
+{
+	for (size_t i = 0; i < m->n; i++) {
+		if (m->v[i].file && m->files[m->v[i].file - 1].ino == ino)
+			return true;
+	}
+	return false;
+}
+
+static bool maps_own_data(const struct shepherd *s)
+{
+	for (const struct image_vma *v = s->maps.v; v < s->maps.v + s->maps.n; v++) {
+		char path[MAPS_LINK_SIZE], name[PATH_MAX];
+
+		if (!maps_data(&s->maps, v))
+			continue;
+		maps_link(path, s->pid, v);
+		if (!twin_name(proc_path_inside(s->pid, maps_link_name(path, name, sizeof(name)))))
+			return true;
+	}
+	return false;
+}
+
+/* A write lease outlives its descriptor, so only /proc/locks is sure to show it. That takes some ms to read, so it is
+ * not read again during the freeze, nor for packaged files. Btrfs shows another device there than elsewhere. */
+static bool maps_file_with_write_lease(struct shepherd *s)
+{
+	_cleanup_fclose_ FILE *locks = !s->leases->has_read_locks && maps_own_data(s) ? fopen("/proc/locks", "re")
+										      : NULL;
+	char line[200];
+	uint64_t ino;
+
+	while (locks && fgets(line, sizeof(line), locks)) {
+		if (sscanf(line, "%*d: LEASE %*s WRITE %*d %*x:%*x:%" SCNu64, &ino) == 1 && maps_inode(&s->maps, ino))
+			return true;
+	}
+	s->leases->has_read_locks = true;
+	return false;
 }
 
 int leases_take_all(struct shepherd *s, struct err *e)
 {
+	if (maps_file_with_write_lease(s)) /* Our open() would break it, and SIGIO would kill the process. */
+		return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
+				  "process %d (%s) stays home: it has a write lease on a file that it maps", s->pid,
+				  s->facts.comm);
 	for (size_t i = 0; i < s->maps.n; i++) {
 		const struct image_vma *v = &s->maps.v[i];
 		char path[MAPS_LINK_SIZE], name[ERR_TEXT_MAX / 2];
 		size_t lease = LEASE_NSCD;
+		bool shared = v->flags & VMA_SHARED;
 		int r;
 
-		if (!(v->flags & VMA_SHARED) || !v->file ||
-		    (v->flags & (VMA_VDSO | VMA_VVAR | VMA_NAMELESS | VMA_AT_HOME)))
+		if (!maps_data(&s->maps, v) || (v->flags & (VMA_NAMELESS | VMA_AT_HOME)))
 			continue;
 		maps_link(path, s->pid, v);
-		r = maps_cache(s, v, path) ? 0 : lease_by_path(s, path, &lease);
+		r = shared && maps_cache(s, v, path) ? 0 : lease_by_path(s, path, shared, &lease);
 		if (r == -EPERM)
 			r = lease_by_name(s, v, path, &lease);
 		if (r == 0)
 			r = leases_note_file(s, lease, v->file);
 		if (r == -ENOENT) /* it has changed; there is another look when it stands */
 			continue;
-		if (r < 0 && !at_home_leave(s->pid, &s->maps, v->file))
+		if (r < 0 && !(shared && at_home_leave(s->pid, &s->maps, v->file)))
 			return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
 					  "process %d (%s) stays home: it maps %s for reading, %s%s", s->pid,
 					  s->facts.comm, maps_link_name(path, name, sizeof(name)),
 					  r == -EAGAIN || r == -EBUSY ? "which others may write"
 								      : "and whether others write it cannot be known: ",
-					  r == -EAGAIN || r == -EBUSY ? "" : strerror(-r));
+					  r == -EAGAIN || r == -EBUSY ? ""
+					  : r == -ENOLCK              ? "this node has no leases there"
+								      : strerror(-r));
 	}
 	return 0;
 }
 
 void leases_drop(struct shepherd *s)
 {
+	s->leases->has_read_locks = false;
 	while (s->leases->n)
 		lease_close(s->leases->v[--s->leases->n].fd);
 }
@@ -277,7 +356,7 @@ void leases_drop_unmapped(struct shepherd *s)
 	if (!mapped)
 		return;
 	for (size_t i = 0; i < s->maps.n; i++)
-		mapped[s->maps.v[i].file] |= s->maps.v[i].file && (s->maps.v[i].flags & VMA_SHARED);
+		mapped[s->maps.v[i].file] |= s->maps.v[i].file != 0;
 	for (size_t i = 0; i < s->leases->n; i++) {
 		const struct shepherd_lease *l = &s->leases->v[i];
 

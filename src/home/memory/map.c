@@ -65,11 +65,12 @@ static bool well_formed(const struct wire_call *m)
 	       args[1] <= IMAGE_TASK_END && args[0] <= IMAGE_TASK_END - args[1] && (args[3] & MAP_FIXED);
 }
 
-/* A regular file whose pages are ordinary ones. What is shared must be such that nobody can write through the mapping:
- * the guest's is a private one. The file's server, if it has one, is not asked. */
+/* A regular file whose pages are ordinary ones. Unless it is code, nobody may write it meanwhile: the guest gets
+ * copies of its pages. */
 static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_lease)
 {
 	bool shared = (args[3] & MAP_TYPE) != MAP_PRIVATE;
+	bool is_code = (args[2] & PROT_EXEC) || (args[3] & MAP_DENYWRITE); /* The dynamic loader passes that flag. */
 	struct statx st;
 	char path[60];
 
@@ -81,7 +82,7 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 	/* hugetlbfs tells the size of its pages here, and wants addresses to match. */
 	if (!S_ISREG(st.stx_mode) || st.stx_blksize >= HUGE_BLOCK || ((args[2] & PROT_EXEC) && per_cpu_forbid(s, path)))
 		return false;
-	return !shared || (proc_fd_is_read_only(s->pid, (int)args[4]) && leases_take(s, (int)args[4], ret_lease) == 0);
+	return (!shared && is_code) || leases_take(s, (int)args[4], shared, ret_lease) == 0;
 }
 
 /* Does the deputy need what lies there? */

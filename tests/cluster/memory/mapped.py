@@ -28,6 +28,7 @@ c.mmap.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int,
 for f in (c.munmap, c.madvise, c.mprotect): f.argtypes = [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int]
 c.read.argtypes = [ctypes.c_int, ctypes.c_void_p, ctypes.c_size_t]
 R, RW, SHARED, PRIVATE, FIXED, ANON, PAGE = 1, 3, 1, 2, 0x10, 0x20, 4096
+CODE = PRIVATE | 0x800 # MAP_DENYWRITE, as the dynamic loader maps a library: the file gets no lease
 open('f', 'wb').write(b''.join(bytes([97 + i]) * PAGE for i in range(16)))
 fd = os.open('f', os.O_RDONLY)
 def mapped(fd, n, prot=R, flags=PRIVATE, at=None, off=0):
@@ -76,9 +77,9 @@ p = mapped(a, 3000)
 print(scan(p, 0, 1020), c.pwrite(out, ctypes.c_void_p(p + 1900 * PAGE), 900 * PAGE, 0), zlib.crc32(os.pread(out, 1 << 24, 0)))
 p = mapped(a, 3000)
 print(scan(p, 0, 1020), os.waitpid(os.fork() or os._exit(scan(p, 1020, 3000) % 100), 0)[1], scan(p, 1020, 3000))
-p = mapped(a, 5000)
+p = mapped(a := numbered('c', 3000), 5000, R, CODE)
 print(scan(p, 0, 3000), c.pwrite(out, ctypes.c_void_p(p + 2999 * PAGE), PAGE, 0))
-with open('a', 'ab') as f: f.write(b'grown'.ljust(PAGE) * 1000)
+with open('c', 'ab') as f: f.write(b'grown'.ljust(PAGE) * 1000)
 print(scan(p, 3000, 4000))
 p, sums = mapped(b, 3000), {}
 threads = [threading.Thread(target=lambda i=i: sums.update({i: c.memchr(ctypes.c_void_p(p + i * 200 * PAGE), 0, 600 * PAGE)})) for i in range(12)]
@@ -133,7 +134,7 @@ try: print(fcntl.flock(os.open('f', os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
 finally: os.write(wakes, b'x'), os.wait()
 '''),
     'young-empties': (0, None, '''
-p = mapped(fd, 4)
+p = mapped(fd, 4, 5)
 pause()
 print(look(p, [0]), flush=True)
 if c.fork(0, 0) == 0: os.write(os.open('f', os.O_WRONLY | os.O_TRUNC), b'new'), os._exit(ctypes.string_at(p, 1)[0])
@@ -199,13 +200,13 @@ for i in range(2):
 with open('/bin/true', 'rb') as f: text = f.read()
 pause()
 program = os.open('program', os.O_RDWR | os.O_CREAT, 0o755)
-print(os.write(program, text) == len(text), c.munmap(mapped(program, 4), 4 * PAGE, 0), os.close(program))
+print(os.write(program, text) == len(text), c.munmap(mapped(program, 4, R, CODE), 4 * PAGE, 0), os.close(program))
 print(os.waitpid(os.posix_spawn('program', ['program'], {}), 0)[1])
 '''),
     # What it has unmapped, it may write and shorten. What it has kept stays right.
     'rewritten': (0, None, '''
 p = mapped(numbered('a', 8), 8, R, SHARED)
-kept = mapped(fd, 16)
+kept = mapped(fd, 16, 5)
 pause()
 print(look(p, [0, 7], 8), c.munmap(p, 8 * PAGE, 0), c.munmap(kept + 2 * PAGE, 3 * PAGE, 0), c.munmap(kept + 8 * PAGE, 8 * PAGE, 0))
 def rewrite(name):
@@ -256,15 +257,31 @@ print(c.mprotect(p, PAGE, RW))
 ctypes.memmove(p, b'new', 3)
 print(os.pread(fd, 4, 0), look(p, [0, 1]))
 '''),
-    # Here the host allows too much; the process comes home all the same, and has what it would have there.
-    'shared-protected': (0, None, '''
-p = mapped(fd, 3, R, SHARED)
+    # Its descriptor does not allow writing, whether it was mapped at home or on the host.
+    **{f'shared-protected-{which}': (1, None, f'''
+early = mapped(fd, 3, R, SHARED)
 pause()
-q = mapped(fd, 3, R, SHARED)
-for a in (p, q):
-    if c.mprotect(a, PAGE, RW) == 0: ctypes.memmove(a, b'lost', 4)
+late = mapped(fd, 3, R, SHARED)
+print(c.mprotect({which} + PAGE, PAGE, RW), errno.errorcode[ctypes.get_errno()])
+''') for which in ('early', 'late')},
+    'part-unmapped': (1, None, '''
+c.mremap.restype, c.mremap.argtypes = ctypes.c_void_p, [ctypes.c_void_p, ctypes.c_size_t, ctypes.c_size_t, ctypes.c_int]
+p = mapped(-1, 2, RW, SHARED | ANON)
 pause()
-print(look(p, range(3)), look(q, range(3)), [line.split()[1] for line in open('/proc/self/maps') if line.endswith('/f\\n')])
+ctypes.memmove(p + PAGE, b'new', 3)
+print(c.munmap(p + PAGE, PAGE, 0), look(c.mremap(p, PAGE, 2 * PAGE, 1), [1], 3))
+'''),
+    # A private mapping shows what the process writes, by a descriptor that it opens later or has already.
+    'private-opened': (1, None, '''
+pause()
+p = mapped(fd, 2)
+print(look(p, [0]), os.write(os.open('f', os.O_WRONLY), b'no'), look(p, [0]))
+'''),
+    'private-written': (1, None, '''
+w = os.open('f', os.O_RDWR)
+pause()
+p = mapped(w, 2)
+print(look(p, [0]), os.write(w, b'no'), look(p, [0]))
 '''),
     'device': (1, None, '''
 z = os.open('/dev/zero', os.O_RDWR)
@@ -491,9 +508,58 @@ def others_write(y: Yard) -> None:
         assert g('look(p, [0])') == b'no'
 
 
+def asked_guest(y: Yard, place: str) -> asked.Asked:
+    return asked.Asked(y, [sys.executable, '-IS', '-c', 'import fcntl, sys\n' + PRELUDE + asked.ANSWERS], place)
+
+
+def private_written_by_others(y: Yard) -> None:
+    """A private mapping shows what others write. A process stays home while they have the file open."""
+    for place in 'home', 'h1':
+        with asked_guest(y, place) as g:
+            p = g('mapped(fd, 2)')
+            g.move('h2')
+            assert g(f'look({p}, [0])') == b'aa'
+            with open(f'{g.dir}/f', 'r+b', buffering=0) as f:
+                f.write(b'no')
+                assert g(f'look({p}, [0])') == b'no'
+                assert 'which others may write' in y.move(g.p.pid, 'h1')[4]
+
+
+def protected_on_second_host(y: Yard) -> None:
+    with asked_guest(y, 'h1') as g:
+        p = g('mapped(fd, 2, R, SHARED)')
+        g.move('h2')
+        assert g(f'c.mprotect({p}, PAGE, RW)') == -1
+
+
+def killed(y: Yard) -> None:
+    """A store to a mapped file that no call has followed outlives the guest."""
+    for sig in signal.SIGKILL, signal.SIGTERM:
+        with asked_guest(y, 'home') as g:
+            p = g('mapped(os.open("f", os.O_RDWR), 1, RW, SHARED)')
+            g.move('h1')
+            g.begin(f'ctypes.memmove({p}, b"new", 3), any(ctypes.memset({p} + 8, i & 255, 1) < 0 for i in range(1 << 62))')
+            with open(f'/proc/{promises.guest_of(y, g.p.pid)}/mem', 'rb', buffering=0) as memory:
+                promises.wait_until('it has stored', lambda: os.pread(memory.fileno(), 3, p) == b'new', 60, y.pump)
+            os.kill(g.p.pid, sig)
+            assert g.p.finish(y.pump)[0] == -sig
+            with open(f'{g.dir}/f', 'rb') as f:
+                assert f.read(3) == b'new', sig
+
+
+def write_lease(y: Yard) -> None:
+    """A move would break the process's own lease, also one that only its mapping keeps."""
+    for then in 'None', 'os.close(fd)':
+        with asked_guest(y, 'home') as g:
+            p = g('mapped(fd, 1, R, SHARED)')
+            assert g(f'fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK), {then}')[0] == 0
+            assert 'write lease' in y.move(g.p.pid, 'h1')[4]
+            assert g(f'look({p}, [0])') == b'aa'
+
+
 def countless(y: Yard) -> None:
-    """A guest comes home once it has mapped as many files as an image has numbers for. Each memfd is another file."""
-    some = 'sum(os.fchmod(m := os.memfd_create("m"), 0o600) or c.munmap(mapped(m, 1), PAGE, 0) or os.close(m) or 1 for _ in range(1000))'
+    """A guest comes home once it has mapped as many files as an image has numbers for. Each memfd is another file, and mapped as code."""
+    some = 'sum(os.fchmod(m := os.memfd_create("m"), 0o600) or c.munmap(mapped(m, 1, R, CODE), PAGE, 0) or os.close(m) or 1 for _ in range(1000))'
     with asked.Asked(y, [sys.executable, '-IS', '-c', 'import sys\n' + PRELUDE + asked.ANSWERS], 'h1') as g:
         assert sum(g(some) for _ in range(261)) == 261000 and g.has_stayed()
         assert sum(g(some) for _ in range(2)) == 2000
@@ -567,7 +633,8 @@ def run(argv):
     y = promises.start_yard()
     more = {'ahead': ahead, 'around': around, 'many': many, 'host-dies': host_dies, 'host-is-silent': host_is_silent, 'other-user': other_user,
             'columns': columns, 'let-go': let_go, 'others-write': others_write, 'countless': countless, 'untracked': untracked,
-            'many-openers': many_openers}
+            'many-openers': many_openers, 'private-written-by-others': private_written_by_others, 'killed': killed,
+            'protected-on-second-host': protected_on_second_host, 'write-lease': write_lease}
     names = promises.names_of(argv) or [n for n in [*CASES, *more] if n not in ('host-is-silent', 'countless') or os.environ.get('GODWIT_FULL') == '1']
     if tuple(map(int, os.uname().release.split('.')[:2])) < (6, 6):
         names = [name for name in names if not name.startswith('call-beyond-the-end')]
