@@ -479,6 +479,8 @@ static void begin(void)
 		if (write(file, page, PAGE) != PAGE)
 			_exit(2);
 	}
+	(void)close(file);
+	file = open("pages", O_RDONLY);
 	map_file();
 	if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) < 0 || signal(SIGINT, SIG_DFL) == SIG_ERR)
 		_exit(2);

@@ -58,6 +58,7 @@ static void round_(void)
 		memset(page, (int)i + 1, sizeof(page));
 		must(write(fd, page, PAGE) == (ssize_t)PAGE);
 	}
+	fd = read_only(fd);
 	wrong = beats = 0;
 	begun_ns = now_ns();
 	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &each, NULL) == 0);

@@ -38,7 +38,7 @@ static int make_file(unsigned which, size_t bytes)
 		must(write(fd, page, PAGE) == (ssize_t)PAGE);
 	}
 	must(ftruncate(fd, (off_t)bytes) == 0 && unlink(name) == 0);
-	return fd;
+	return read_only(fd);
 }
 
 /* Has the mapping page `from` of the file at p, and so on? */

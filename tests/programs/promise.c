@@ -212,3 +212,14 @@ bool took_ms(uint64_t start_ns, unsigned ms, unsigned late)
 
 	return passed + 1000000 > ms * 1000000ULL && passed < (ms + (uint64_t)late) * 1000000;
 }
+
+int read_only(int fd)
+{
+	char link[40];
+	int reader;
+
+	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+	reader = open(link, O_RDONLY | O_CLOEXEC);
+	must(reader >= 0 && close(fd) == 0);
+	return reader;
+}

@@ -48,6 +48,8 @@ void boundary(void);
 pid_t promise_fork(void);
 /* The state of a process as /proc/PID/stat has it: 'S', 'T' ... */
 char state_of(pid_t pid);
+/* Closes fd, and opens its file for reading only. To map a file that is open for writing keeps a process at home. */
+int read_only(int fd);
 /* FNV-1a over n bytes, continued from h (0 begins). */
 uint64_t hash(uint64_t h, const void *p, size_t n);
 /* The next of a fixed sequence; *state != 0. */

@@ -39,7 +39,7 @@ static int make_file(unsigned which)
 			page[k] = word(which, i);
 		must(write(fd, page, PAGE) == (ssize_t)PAGE);
 	}
-	return fd;
+	return read_only(fd);
 }
 
 static void *mapper(void *arg)

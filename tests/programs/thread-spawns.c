@@ -71,6 +71,7 @@ static int fork_to_release(const struct waiter *w, char byte)
 	pid_t pid;
 
 	must(fd >= 0 && write(fd, &byte, 1) == 1 && unlink("page") == 0);
+	fd = read_only(fd);
 	page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE, fd, 0);
 	must(page != MAP_FAILED && close(fd) == 0);
 	pid = promise_fork();

@@ -77,7 +77,7 @@ def replaced_behind(y: Yard) -> None:
     """The mapped file gets the number of the new one."""
     with program(y) as g:
         serve(g)
-        g('mapped("front/f", mmap.MAP_PRIVATE, mmap.PROT_READ)')
+        g('os.chmod("front/f", 0o444), mapped("front/f", mmap.MAP_PRIVATE, mmap.PROT_READ)')  # else it would stay home
         g.move('h1')
         fill(f'{g.dir}/behind/new')
         os.rename(f'{g.dir}/behind/new', f'{g.dir}/behind/f')
@@ -91,7 +91,7 @@ def server_dies(y: Yard) -> None:
     """A page that the guest has written cannot be put into a file that cannot be read. So the guest stays, and keeps it."""
     with program(y) as g:
         server = serve(g)
-        g('mapped("front/f", mmap.MAP_PRIVATE, 3), m.write(b"own")')
+        g('os.chmod("front/f", 0o444), mapped("front/f", mmap.MAP_PRIVATE, 3), m.write(b"own")')
         g.move('h1')
         promises.wait_until('the page has come', lambda: g('m[:3]') == b'own', 30, y.pump)
         with open(f'{g.dir}/front/f') as f:

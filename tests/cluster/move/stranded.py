@@ -22,7 +22,7 @@ libc.syscall.restype = ctypes.c_long
 def write(name, content):
     with open(name, 'wb') as f: f.write(content)
 def mapped(name, prot, flags):
-    fd = os.open(name, os.O_RDWR)
+    fd = os.open(name, os.O_RDWR if flags == mmap.MAP_SHARED else os.O_RDONLY)
     globals()['at'] = call(9, 0, os.fstat(fd).st_size, prot, flags, fd, 0)
     os.close(fd)
 ''' + asked.ANSWERS

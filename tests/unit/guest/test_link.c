@@ -18,6 +18,7 @@
 #include "guest/move/arrive.h"
 #include "guest/core/forward.h"
 #include "guest/time/clock.h"
+#include "guest/memory/exclusive_shm.h"
 #include "guest/memory/file_pages.h"
 #include "guest/core/heartbeat.h"
 #include "guest/task/suspend.h"
@@ -124,6 +125,7 @@ HANDLER(preexec_gone, "gone")
 HANDLER(nice_told, "nice")
 HANDLER(procfs_asked, "view")
 HANDLER(unmapped_asked, "unmapped asked")
+HANDLER(exclusive_shm_asked, "mapped asked")
 HANDLER(object_accessed, "semaphore")
 HANDLER(semaphore_words, "words")
 
