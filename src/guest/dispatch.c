@@ -26,6 +26,7 @@
 #include "guest/memory/exclusive_shm.h"
 #include "guest/memory/map.h"
 #include "guest/memory/mappings.h"
+#include "guest/memory/shared_maps.h"
 #include "guest/memory/shared_objects.h"
 #include "guest/move/postcopy.h"
 #include "guest/move/spill.h"
@@ -194,7 +195,7 @@ static const struct handler {
 
 static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	bool any = shared_objects_are_touched(a, nr, args);
+	bool any = shared_objects_are_touched(a, nr, args) || shared_maps_need_home(a, nr, args);
 
 	for (unsigned i = 0; i < a->kept_n; i++)
 		any |= sysc_touches(nr, args, &a->kept[i]);

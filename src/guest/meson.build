@@ -9,7 +9,7 @@ guest_sources = files(
     'loan/revalidate.c', 'loan/short_cuts.c', 'loan/signals.c', 'loan/term.c', 'loan/wait_lists.c', 'loan/waits.c', 'loan/watches.c',
     'loan/write.c',
   'memory/absent_pages.c', 'memory/allocations.c', 'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/huge_pages.c',
-    'memory/map.c', 'memory/mappings.c', 'memory/shared_objects.c', 'memory/unmapped.c',
+    'memory/map.c', 'memory/mappings.c', 'memory/shared_maps.c', 'memory/shared_objects.c', 'memory/unmapped.c',
   'move/arrive.c', 'move/fence.c', 'move/leave.c', 'move/look_ahead.c', 'move/postcopy.c', 'move/precopy.c',
     'move/prepare.c', 'move/spill.c', 'move/start.c',
   'signal/actions.c', 'signal/cpu_faults.c', 'signal/jobctl.c', 'signal/mask.c', 'signal/signals.c',

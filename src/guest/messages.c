@@ -13,6 +13,7 @@
 #include "guest/core/stats.h"
 #include "guest/loan/loans.h"
 #include "guest/memory/dedup.h"
+#include "guest/memory/exclusive_shm.h"
 #include "guest/memory/file_pages.h"
 #include "guest/memory/map.h"
 #include "guest/memory/shared_objects.h"
@@ -117,6 +118,8 @@ static const struct message ordinary[] = {
     {WIRE_LOAN_SYNC, AGENT_RUNNING, AGENT_RUNNING, EPOCH_RIDER, .whole = loans_message},
     {WIRE_LOAN_RECALL, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},
     {WIRE_FILE_CONTENT, AGENT_RUNNING, AGENT_FROZEN, EPOCH_QUIET, .whole = loans_message},
+    {WIRE_FILE_CREDIT, AGENT_RUNNING, AGENT_FROZEN, EPOCH_QUIET, .whole = loans_message},
+    {WIRE_FILE_MAPPED_ASK, AGENT_READY, AGENT_FROZEN, .body = exclusive_shm_asked},
     {WIRE_FILE_SAME, AGENT_RUNNING, AGENT_FROZEN, EPOCH_QUIET, .whole = loans_message},
     {WIRE_CHANNEL_BYTES, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},
     {WIRE_CHANNEL_ROOM, AGENT_RUNNING, AGENT_FROZEN, .whole = loans_message},

@@ -10,7 +10,7 @@ home_sources = files(
     'loan/device.c', 'loan/direct.c', 'loan/direct_check.c', 'loan/far_writes.c', 'loan/file.c', 'loan/file_systems.c',
     'loan/idle_ancestors.c', 'loan/late_errors.c', 'loan/loans.c', 'loan/long_calls.c', 'loan/peers.c', 'loan/read.c', 'loan/readahead.c',
     'loan/sharers.c', 'loan/short_cuts.c', 'loan/signals.c', 'loan/stirs.c', 'loan/stream.c', 'loan/temporary.c', 'loan/watches.c',
-    'loan/write.c',
+    'loan/reserve.c', 'loan/write.c',
   'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/leases.c', 'memory/map.c', 'memory/mappings.c',
     'memory/nscd.c', 'memory/shared_objects.c', 'memory/unmapped.c',
   'move/comehome.c', 'move/freeze.c', 'move/freeze_guest.c', 'move/leave.c', 'move/linger.c', 'move/next_host.c', 'move/per_cpu.c',

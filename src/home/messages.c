@@ -139,7 +139,7 @@ static const struct message {
     {WIRE_NAMES_WANT, RUNS | MOVES, cache_wanted, .effect = EFFECT_NONE},
     {WIRE_DIRECT_CONTENT, RUNS | MOVES, .whole = loans_message},
     {WIRE_GUEST_PEAK, RUNS | MOVES, maxrss_told, .effect = EFFECT_NONE},
-    {WIRE_FILE_MAPPED, RUNS | MOVES, exclusive_shm_written, .effect = EFFECT_NONE},
+    {WIRE_FILE_MAPPED, RUNS | MOVES | ENDS, exclusive_shm_written, .effect = EFFECT_NONE},
     {WIRE_LINK_PONG, RUNS | MOVES, heartbeat_answered, .effect = EFFECT_NONE},
     {WIRE_BRING_HOME, RUNS | MOVES, needs_home, .effect = EFFECT_NONE},
     {WIRE_THREAD_BORN, RUNS | MOVES, thread_born},

@@ -261,6 +261,8 @@ static int emit_row(struct program *p, const struct sysc_row *row)
 		r = emit_range(p, &p->f.kept[i]);
 	if (r == 0 && row->nr == SYS_futex && p->f.objects.end) /* its operation, which may be 0, passes for a length */
 		r = emit_range(p, &(struct sysc_range){p->f.objects.start - 1, p->f.objects.end});
+	for (size_t i = 0; row->nr == SYS_mprotect && r == 0 && i < ARRAY_SIZE(p->f.read_only); i++)
+		r = p->f.read_only[i].end ? emit_range(p, &p->f.read_only[i]) : 0;
 	if (r == 0 && row->cls == SYSC_NATIVE)
 		return emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
 	for (unsigned i = 0; r == 0 && i < cases_to_test(d); i++)
@@ -272,7 +274,7 @@ static int emit_row(struct program *p, const struct sysc_row *row)
 static int emit_tree(struct program *p, unsigned lo, unsigned hi)
 {
 	unsigned mid = lo + (hi - lo) / 2, at;
-	bool far = hi - lo > NEAR_RANGES;
+	bool far = hi - lo > NEAR_RANGES || (p->range[lo].start <= SYS_mprotect && SYS_mprotect < p->range[mid].start);
 	int r;
 
 	if (hi - lo == 1) {

@@ -109,6 +109,13 @@ void sysc_decode(unsigned nr, const uint64_t args[6], const uint8_t *segments, s
 struct sysc_range {
 	uint64_t start, end;
 };
+/* Returns the least range that has both. One that ends at 0 is empty. */
+static inline struct sysc_range sysc_span(struct sysc_range a, struct sysc_range b)
+{
+	if (!a.end || !b.end)
+		return a.end ? a : b;
+	return (struct sysc_range){a.start < b.start ? a.start : b.start, a.end > b.end ? a.end : b.end};
+}
 /* Does the call change mappings there? */
 bool sysc_touches(unsigned nr, const uint64_t args[6], const struct sysc_range *r);
 /* From this length on, the filter leaves a call with the flag `allocates` to the agent. Every host has more memory. */
@@ -137,6 +144,7 @@ struct sysc_fence {
 	const struct sysc_range *kept;
 	unsigned nkept;
 	struct sysc_range objects; /* the same for futex(2) with its word in there; it may be empty */
+	struct sysc_range read_only[2]; /* the same for mprotect(2) alone; they may be empty */
 	unsigned first_lacking; /* calls from this number on are asked, as the kernel lacks them; 0: none */
 	/* For each number up to sysc_max(), whether the host's own filter refuses it. Null: the host has none. */
 	const bool *refused;

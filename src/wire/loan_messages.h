@@ -9,6 +9,7 @@
 #include "wire.h"
 
 #define LOAN_CONTENT_MOST (128U << 10) /* the bound of an attribute's data in messages.def */
+#define FILE_JUMP_COST (8U << 10) /* of credit: a write at a new place may begin and end in a new block */
 
 /* Each has a value, or data where that is said. */
 enum loan_tag {
@@ -41,6 +42,7 @@ enum loan_tag {
 	LOAN_TAG_CHANNEL, /* enum channel_type */
 	LOAN_TAG_ENTRIES, /* data: struct channel_entry of each */
 	LOAN_TAG_SERVED, /* calls that the host has answered by it */
+	LOAN_TAG_CREDIT, /* as in FILE_CREDIT. It shrinks only when no write is on its way */
 	LOAN_TAG__MAX
 };
 

@@ -11,6 +11,8 @@
 #include "guest/core/forward.h"
 #include "guest/task/nice.h"
 #include "postcopy.h"
+#include "guest/memory/map.h"
+#include "guest/memory/shared_maps.h"
 #include "guest/memory/shared_objects.h"
 #include "guest/core/affinity.h"
 #include "guest/core/threads.h"
@@ -114,10 +116,11 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 			       .first_lacking = abilities_first_lacking(),
 			       .refused = abilities_refused()};
 
-	if (f.objects.end && f.nkept == 1)
-		kept[f.nkept++] = f.objects;
-	else if (f.objects.end)
-		kept[1] = (struct sysc_range){MIN(kept[1].start, f.objects.start), MAX(kept[1].end, f.objects.end)};
+	if (f.nkept == 1)
+		kept[1] = (struct sysc_range){};
+	kept[1] = sysc_span(sysc_span(kept[1], f.objects), shared_maps_memory(a));
+	f.nkept = kept[1].end ? 2 : 1;
+	shared_maps_begin(a, agent_mmap_base(a, &a->b.target), f.read_only);
 	return sysc_filter(&f, ret, ret_count);
 }
 

@@ -348,6 +348,8 @@ int call_finish(struct deputy *d, int64_t ret)
 		reason = REASON_CALL_HOME;
 	if (ret == -EAGAIN && sysc_has_path(d->call.m.nr) && leases_any_broken(s)) /* its open() has met our own */
 		reason = REASON_SHARED_MEMORY;
+	if (reserves_may_have_failed(d, ret))
+		reason = REASON_CALL_HOME;
 	if (reason && !shepherd_moves(s))
 		return call_take_home(d, reason);
 	if (reason)

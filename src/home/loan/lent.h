@@ -179,7 +179,6 @@ bool reserve_spend(struct reserve *r, uint64_t bytes); /* Frees that much on the
 /* A FILE_WRITE with that cost has been made. */
 int reserves_note_arrival(struct shepherd *s, struct shepherd_file *f, uint64_t cost) _must_check_;
 int reserves_note_trip(struct shepherd *s) _must_check_; /* A write to a lent file has not fitted the credit. */
-void reserves_forget(struct shepherd *s); /* No file is lent any more. */
 
 /* signals.c */
 struct signal_loan *signal_loan_new(void); /* NULL: out of memory */

@@ -10,6 +10,7 @@
 #include "temporary.h"
 #include "home/core/inputs.h"
 #include "home/core/link.h"
+#include "home/memory/exclusive_shm.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -176,12 +177,14 @@ void loans_freeze(struct shepherd *s)
 
 int loans_recall_at_end(struct shepherd *s)
 {
-	return loans_recall(s, LOANS_OF(LOAN_CHANNEL));
+	int r = exclusive_shm_ask_at_end(s);
+
+	return r < 0 ? r : loans_recall(s, LOANS_OF(LOAN_CHANNEL));
 }
 
 bool loans_are_awaited(const struct shepherd *s)
 {
-	return loan_count(&s->loans->table, LOANS_OF(LOAN_CHANNEL));
+	return loan_count(&s->loans->table, LOANS_OF(LOAN_CHANNEL)) || exclusive_shm_is_awaited(s);
 }
 
 /* ---- what the host says ---------------------------------------------------------------------------------------- */

@@ -28,6 +28,9 @@ int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file) _must
 
 int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body) _must_check_;
 void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is lent */
+/* The call has found no space, and may find it at home, where none is reserved. */
+bool reserves_may_have_failed(const struct deputy *d, int64_t ret);
+void reserves_forget(struct shepherd *s); /* No file is lent any more. */
 int loans_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
 int loans_before_news(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
 int loans_before_reply(struct shepherd *s) _must_check_; /* or anything that it has */

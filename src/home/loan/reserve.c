@@ -10,6 +10,7 @@
  * The credit starts small, as most files are. It grows for a guest that writes much.
  */
 #include "lent.h"
+#include "home/core/deputy.h"
 #include "home/core/link.h"
 
 #include <errno.h>
@@ -189,6 +190,13 @@ bool reserve_spend(struct reserve *r, uint64_t bytes)
 		return false;
 	r->bytes -= MIN(r->bytes, bytes);
 	return ftruncate(r->fd, (off_t)r->bytes) == 0;
+}
+
+bool reserves_may_have_failed(const struct deputy *d, int64_t ret)
+{
+	bool can_repeat = sysc_stores(d->call.m.nr) || sysc_transfer(d->call.m.nr).writes;
+
+	return (ret == -ENOSPC || ret == -EDQUOT) && can_repeat && d->s->loans->reserves.first;
 }
 
 int reserves_note_trip(struct shepherd *s)

@@ -422,6 +422,7 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	shepherd_kill_guest(s->link);
 	if (fault_point(FAULT_SHEP_KILL_SENT) < 0)
 		deputy_lost(s, "fault point shep-kill-sent");
+	reserves_forget(s);
 	leases_drop(s); /* it may have come to open such a file, and may not wait */
 	r = let_go(s, b);
 	if (r < 0 && r != -ESRCH)

@@ -28,6 +28,7 @@ from collections.abc import Callable, Iterator
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib'))
 import asked  # noqa: E402
 import promises  # noqa: E402
+import standstill  # noqa: E402
 from yard import Yard  # noqa: E402
 
 MIB, PAGE = 1 << 20, 4096
@@ -134,6 +135,36 @@ def fills_up(kind, y):
         taken, error = g(f'fill({fd}, 100000, {SIZE})')
         assert error == errno.ENOSPC and taken > 16 * MIB, (taken, error)
         assert_all_there(g, fd, 100000 + taken)
+
+
+def take_all(fd: int) -> None:
+    """Fills the disk to its last block."""
+    for size in 16 * MIB, MIB, PAGE:
+        with contextlib.suppress(OSError):
+            while True:
+                os.posix_fallocate(fd, os.fstat(fd).st_size, size)
+
+
+def fills_at_once(kind: str, y: Yard) -> None:
+    """Somebody takes all the room before home hears of it. What the host answers meanwhile still arrives, however it is placed."""
+    for first, then in (100, 'fill({}, 3000, 1 << 30)'), (100000, 'fill({}, 3000, 1 << 30)'), (100000, 'scatter({}, 10, 20000)'):
+        with disk(kind) as place, guest(y) as g, open(f'{place}/ballast', 'wb') as f:
+            fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
+            assert g(f'fill({fd}, 20, {first}), os.ftruncate({fd}, 0), os.lseek({fd}, 0, 0)')[0] == (first, 0)
+            with standstill.stopped(y, y.helpers(g.p.pid)[0]):
+                take_all(f.fileno())
+                g.begin(then.format(fd))
+            end, error = g.end()
+            assert error == errno.ENOSPC, (end, error)
+            size = g(f'os.fstat({fd}).st_size, os.close({fd})')[0]
+            assert end <= size < end + 3000, f'writes took {end} bytes, and the file has {size}'
+
+
+def small_files_only(y: Yard) -> None:
+    """Without extents a file ends at 16 GiB, and a seek beyond that fails at once."""
+    with disk('ext4', options=('-b1024', '-O^extent,^64bit')) as place, guest(y) as g:
+        fd = g(f'os.open("{place}/f", os.O_RDWR | os.O_CREAT)')
+        assert g(f'fill({fd}, 100, 1000), c.lseek({fd}, ctypes.c_long(1 << 38), 0), ctypes.get_errno()') == ((1000, 0), -1, errno.EINVAL)
 
 
 def fills_by_itself(kind: str, options: str, size: int, step: int, y: Yard) -> None:
@@ -271,7 +302,7 @@ def full_before_write(y: Yard) -> None:
         fd = g(f'os.open("{place}/f", os.O_WRONLY | os.O_CREAT)')
         trial_ends = time.monotonic() + 0.025
         with open(f'{place}/ballast', 'wb') as f:
-            os.posix_fallocate(f.fileno(), 0, SIZE)
+            take_all(f.fileno())
         promises.wait_until('the trial is over', lambda: time.monotonic() > trial_ends, 30, y.pump)
         assert g(f'fill({fd}, 100, 100)') == (0, errno.ENOSPC)
 
@@ -288,15 +319,17 @@ def far(kind, y):
 
 @contextlib.contextmanager
 def failed_ahead(y: Yard):
-    """(guest, descriptor) with a late error. Without extents a file ends at 16 GiB, and a seek beyond that is answered ahead."""
-    with disk('ext4', options=('-b1024', '-O^extent,^64bit')) as place, guest(y) as g:
+    """(guest, descriptor) with a late error. Unlike new files, one without extents ends at 16 GiB, and a seek beyond that is answered ahead."""
+    with disk('ext4', options=('-b1024', '-O^64bit')) as place, guest(y) as g:
+        put(f'{place}/f', b'')
+        tool('chattr', '-e', f'{place}/f')
         fd = g(f'os.open("{place}/f", os.O_RDWR | os.O_CREAT)')
         assert g(f'fill({fd}, 100, 1000), os.lseek({fd}, 1 << 38, 0)') == ((1000, 0), 1 << 38)
         yield g, fd
 
 
 def fills_while_idle(y: Yard) -> None:
-    """The disk fills up while the guest does not write. Its next write fails, as at home."""
+    """The disk fills up while the guest does not write. Home takes the file back, and frees its reserve."""
     def is_lent() -> bool:
         with contextlib.suppress(FileNotFoundError):
             return any(os.readlink(link) == f'{place}/f' for link in os.scandir(f'/proc/{y.helpers(g.p.pid)[0]}/fd'))
@@ -308,7 +341,9 @@ def fills_while_idle(y: Yard) -> None:
         with open(f'{place}/ballast', 'wb') as f:
             os.posix_fallocate(f.fileno(), 0, room.f_bavail * room.f_bsize)
         promises.wait_until('home has the file back', lambda: not is_lent(), 20, y.pump)
-        assert g(f'fill({fd}, {PAGE}, {PAGE})') == (0, errno.ENOSPC)
+        taken, error = g(f'fill({fd}, {MIB}, {SIZE})')
+        assert error == errno.ENOSPC
+        assert_all_there(g, fd, 9 * PAGE + taken)
 
 
 def late_error(y: Yard) -> None:
@@ -579,6 +614,8 @@ def put_usr_on_btrfs():
 # name: (file system, function)
 CASES = {
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
+    **{f'{kind}-fills-at-once': (kind, functools.partial(fills_at_once, kind)) for kind in MAKE},
+    'small-files-only': ('ext4', small_files_only),
     **{f'{kind}-cut': (kind, functools.partial(cut, kind)) for kind in MAKE},
     'btrfs-fills-by-itself': ('btrfs', functools.partial(fills_by_itself, 'btrfs', '-mdup', 30000, 30000)),
     'xfs-fills-by-holes': ('xfs', functools.partial(fills_by_itself, 'xfs', '-bsize=4096', 16, 65536)),

@@ -40,13 +40,6 @@ def memory(word):
     at = libc.mmap(None, PAGE, RW, PRIVATE | ANON, -1, 0)
     store(at, word)
     return at
-def map_file(name, prot, flags):
-    """(address, descriptor)"""
-    fd = os.open(name, os.O_RDWR if prot == RW else os.O_RDONLY)
-    return libc.mmap(None, PAGE, prot, flags, fd, 0), fd
-def store_and_compute(at, word):
-    store(at, word)
-    while True: pass
 def send_mapped(name):
     fd = os.memfd_create('sent')
     os.write(fd, b'old'.ljust(PAGE))
@@ -58,16 +51,6 @@ def send_mapped(name):
     return at
 def store_by_proc(proc, at, word):
     with open(f'{proc}/self/mem', 'r+b', buffering=0) as f: return os.pwrite(f.fileno(), word, at)
-def two_shared_pages():
-    return libc.mmap(None, 2 * PAGE, RW, SHARED | ANON, -1, 0)
-def unmap_second_page(at, word):
-    store(at + PAGE, word)
-    return libc.munmap(at + PAGE, PAGE)
-def map_second_page(at):
-    return libc.mremap(at, PAGE, 2 * PAGE, MAYMOVE) + PAGE
-def take_write_lease(fd):
-    signal.signal(signal.SIGIO, signal.SIG_DFL)
-    return fcntl.fcntl(fd, fcntl.F_SETLEASE, fcntl.F_WRLCK)
 def read_often(name):
     fd = os.open(name, os.O_RDONLY)
     for _ in range(5000): os.read(fd, 1)
@@ -126,37 +109,6 @@ def by_call(pid: int, at: int) -> bytes:
     return word.raw[:max(n, 0)]
 
 
-def file_after_kill(y: Yard, place: str) -> bytes:
-    with guest(y) as g:
-        at, _ = g('map_file("f", RW, SHARED)')
-        go(g, place)
-        runs = g.p.pid if place == 'home' else promises.guest_of(y, g.p.pid)
-        g.begin(f'store_and_compute({at}, b"new")')
-        promises.wait_until('it has stored', lambda: by_proc(runs, at) == b'new', 60, y.pump)
-        os.kill(g.p.pid, signal.SIGKILL)
-        assert g.p.finish(y.pump)[0] == -signal.SIGKILL
-        return pathlib.Path(g.dir, 'f').read_bytes()[:3]
-
-
-def killed(y: Yard) -> None:
-    """A store to a mapped file that no call has followed ends with the guest."""
-    occurs(lambda: file_after_kill(y, 'h1'), b'old')
-    as_at_home(file_after_kill(y, 'home'), b'new')
-
-
-def private_mapping(y: Yard) -> None:
-    """A page that the guest has touched does not follow its file. A read does, and so does the page at home."""
-    with guest(y, 'h1') as g:
-        at, fd = g('map_file("f", R, PRIVATE)')
-        assert g(f'load({at})') == b'old'
-        with open(f'{g.dir}/f', 'r+b') as f:
-            f.write(b'new')
-        as_documented(g(f'load({at})'), b'old')
-        as_at_home(g(f'os.pread({fd}, 3, 0)'), b'new')
-        g.move('home')
-        as_at_home(g(f'load({at})'), b'new')
-
-
 def exchanged(y: Yard, place: str) -> tuple[bytes, bytes]:
     """What the sender sees of our store, and we of its store."""
     with guest(y) as g, socket.socket(socket.AF_UNIX) as listener:
@@ -198,20 +150,6 @@ def second_proc(y: Yard) -> None:
     as_documented(stored_by_second_proc(y, 'h1'), (3, b'old'))
 
 
-def mapped_again(y: Yard, place: str) -> bytes:
-    with guest(y) as g:
-        at = g('two_shared_pages()')
-        go(g, place)
-        assert g(f'unmap_second_page({at}, b"new")') == 0
-        return g(f'load(map_second_page({at}))')
-
-
-def unmapped_part(y: Yard) -> None:
-    """mremap() brings the guest home, with only what is mapped of its anonymous shared memory."""
-    as_at_home(mapped_again(y, 'home'), b'new')
-    as_documented(mapped_again(y, 'h1'), bytes(3))
-
-
 def read_from_home(y: Yard) -> None:
     """/proc/PID/mem and process_vm_readv() fail while the process or its child is away, and show its memory once it is back."""
     def reads(pid: int) -> list[bytes]:
@@ -231,16 +169,6 @@ def read_from_home(y: Yard) -> None:
                 as_at_home(reads(g.p.pid), [b'new', b'new'])
             finally:
                 g(f'os.kill({child}, 9), os.waitpid({child}, 0)')
-
-
-def write_lease(y: Yard) -> None:
-    """Home opens a file that is mapped shared before a move, and so breaks the process's own lease."""
-    with guest(y) as g:
-        _, fd = g('map_file("f", R, SHARED)')
-        assert g(f'take_write_lease({fd})') == 0
-        y.move(g.p.pid, 'h1')
-        g.ask.close()
-        as_documented(g.p.finish(y.pump), (-signal.SIGIO, b''))
 
 
 def end_after_drop(y: Yard, lend: bool) -> int:
@@ -285,4 +213,4 @@ def lost_semaphore(y: Yard) -> None:
         as_at_home(g('ask_executor()'), 'BrokenProcessPool')
 
 
-known_cases.main(killed, private_mapping, sent_and_closed, second_proc, unmapped_part, read_from_home, write_lease, dropped_code, lost_semaphore)
+known_cases.main(sent_and_closed, second_proc, read_from_home, dropped_code, lost_semaphore)
