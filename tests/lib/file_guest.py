@@ -104,7 +104,7 @@ def last_seen(fd, n):
         for _ in range(20): seen[int(os.pread(fd, 8, 0))] = now
     return seen
 def mapped_and_read(fd, name, places):
-    with open(name) as f, mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as m:
+    with open(name) as f, mmap.mmap(f.fileno(), 0, mmap.MAP_PRIVATE | mmap.MAP_DENYWRITE, mmap.PROT_READ) as m: # as a library
         return [(int(m[at:at + 8]), int(os.pread(fd, 8, 0))) for at in range(places - 1 << 17, 0, -1 << 17)
                 if all(os.pread(fd, 8, 0) for _ in range(1000))]
 def place_numbers(fd, end):

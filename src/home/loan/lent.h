@@ -34,6 +34,7 @@ struct reserves {
 	uint32_t credit; /* of the host */
 	uint64_t told; /* `arrived` in the last FILE_CREDIT */
 	struct loop_watch *idle;
+	uint64_t closed_ns; /* when the last one was freed */
 };
 
 /* A loan of LOANS_FILES. A "written" one is any without a lease. */

@@ -118,6 +118,7 @@ static void close_unused(void *arg)
 		}
 		*at = r->next;
 		(void)close(r->fd);
+		all->closed_ns = clock_mono_ns();
 		free(r);
 	}
 }
@@ -194,9 +195,10 @@ bool reserve_spend(struct reserve *r, uint64_t bytes)
 
 bool reserves_may_have_failed(const struct deputy *d, int64_t ret)
 {
+	const struct reserves *all = &d->s->loans->reserves;
 	bool can_repeat = sysc_stores(d->call.m.nr) || sysc_transfer(d->call.m.nr).writes;
 
-	return (ret == -ENOSPC || ret == -EDQUOT) && can_repeat && d->s->loans->reserves.first;
+	return (ret == -ENOSPC || ret == -EDQUOT) && can_repeat && (all->first || all->closed_ns > d->call.begun_ns);
 }
 
 int reserves_note_trip(struct shepherd *s)

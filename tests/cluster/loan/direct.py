@@ -531,7 +531,7 @@ def temporary(y):
         for what, how in {
             'fork': f'{crc} + child(lambda: zlib.crc32(os.pread(fd, 400000, 0)) != {crc} or os.lseek(fd, 0, 1) != 300000)',
             'sendmsg': 'a, b = socket.socketpair();; socket.send_fds(a, [b"x"], [fd]);; os.close(fd);; zlib.crc32(os.pread(socket.recv_fds(b, 1, 1)[1][0], 400000, 0))',
-            'mmap': 'zlib.crc32(mmap.mmap(fd, 0, mmap.MAP_PRIVATE, mmap.PROT_READ))',
+            'mmap': 'zlib.crc32(mmap.mmap(fd, 0, mmap.MAP_PRIVATE | mmap.MAP_DENYWRITE, mmap.PROT_READ))',  # else it would go home
             'link': 'os.link(f"/proc/self/fd/{fd}", "named", src_dir_fd=os.open(".", 0));; zlib.crc32(open("named", "rb").read())',
             'its own open': 'zlib.crc32(open(f"/dev/fd/{fd}", "rb").read())',
         }.items():
