@@ -34,7 +34,7 @@ the daemon's user alone. You never start these helpers by hand:
 *godwit-hook*
 	calls the program that _[history] run_ of the configuration names, when a process has ended; see *godwit.conf*(5).
 
-The helpers outlive the launcher, so you can stop, upgrade and restart it while processes are away or guests are here.
+The helpers outlive the launcher, so you can stop and restart it while processes are away or guests are here.
 
 # OPTIONS
 

@@ -14,6 +14,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include "lib/daemon.h"
+#include "link/disk_file.h"
 #include "node/cluster/conns.h"
 
 struct sample {
@@ -160,12 +161,14 @@ const char *__wrap_link_peer_name(const struct link *l)
 static struct conn *connect_n2(void)
 {
 	struct peer *n2 = peer_get(&me, "n2", "127.0.0.1", 1);
+	struct disk_file *sink;
 	struct conn *c;
 
 	if (!n2 || n2->in)
 		return n2 ? n2->in : NULL;
 	c = conn_new(&me, eventfd(0, EFD_CLOEXEC), CONN_OPEN, 0);
-	daemon_must(c ? link_new_file(&c->link, open("/dev/null", O_RDWR | O_CLOEXEC)) : -ENOMEM, "a link");
+	daemon_must(disk_file_create(&sink, "/var/tmp", DISK_HALF, 0, &(struct err){}), "a file");
+	daemon_must(c ? link_new_file(&c->link, sink) : -ENOMEM, "a link");
 	loop_remove(take_ptr(c->deadline));
 	c->peer = n2;
 	n2->in = c;

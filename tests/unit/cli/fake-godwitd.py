@@ -81,6 +81,7 @@ METHODS = {
     "Token": lambda p: {"token": "gw1.fake", "expires": int(time.time()) + 10800},
     "Leave": lambda p: {},
     "Nodes": lambda p: {"self": name, "cluster": "f1", "nodes": [node(n) for n in members()]},
+    "Cluster": lambda p: {"missing": []},
     "NodeSet": lambda p: {"stay": p["action"] == "stay", "blocked": p["action"] in ("block", "expel"), "expelling": 0},
     "Processes": processes, "Why": why, "Migrate": migrate,
     "Where": lambda p: {"pid": check(p), "home": "n1", "node": "n2", "state": "away"},
