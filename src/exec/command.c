@@ -135,6 +135,9 @@ bool command_finish(struct command *c)
 	c->told_more = m.more;
 	(void)!wire_exec_exit_encode(&m, link_out(x->link));
 	executor_flush(x);
+	if (!m.more && !c->alone)
+		(void)!send(c->keeper.fd, &(struct keeper_order){.delivered = true}, sizeof(struct keeper_order),
+			    MSG_NOSIGNAL | MSG_DONTWAIT);
 	if (!m.more)
 		command_free(c);
 	return !m.more;

@@ -81,7 +81,7 @@ static int check_offset(const struct descriptor *d, bool strict, struct err *e)
 
 	if (!S_ISREG(d->mode) || !(reads || overwrites) || !turns_parent_has(fd))
 		return 0;
-	if (!d->needed && (holds_lock(fd) || !(strict || overwrites)))
+	if (!d->needed && (holds_lock(fd) || (reads && !strict)))
 		return 0;
 	if (strict || overwrites || fd ? turns_others_wait(fd) : !turns_has_rival(fd))
 		return 0;

@@ -41,6 +41,8 @@ struct life {
 	pid_t main; /* 0 once it has ended */
 	pid_t group;
 	bool relay, sync, tty, abrupt; /* see keeper_start */
+	bool delivered; /* see keeper_order */
+	bool interrupted; /* the caller has passed on a signal that asks for the end */
 	bool served; /* it has had a command */
 	struct view view; /* of all its commands */
 	int far; /* in a view, the caller's root in /mfs; else -1 */
@@ -136,6 +138,9 @@ static void outlive_descendants(const struct life *k)
 
 	(void)close(k->orders);
 	(void)!chdir("/");
+	/* If the job was cut short, the rest of it gets a hangup, which nohup and setsid escape. */
+	if (!k->delivered || (k->interrupted && WIFSIGNALED(k->ended.value)))
+		(void)kill(-k->group, SIGHUP);
 	while ((pid = proc_next_child(children))) {
 		if (proc_read_stat(pid, &child) == 0 && child.state == 'T' && child.session == getpid()) {
 			(void)kill(-child.pgrp, SIGHUP);
@@ -399,8 +404,10 @@ static int open_tty(const char *path)
 	return fd;
 }
 
-static void obey(const struct life *k, const struct keeper_order *o)
+static void obey(struct life *k, const struct keeper_order *o)
 {
+	k->delivered |= o->delivered;
+	k->interrupted |= exec_asks_for_end(o->signo);
 	if (o->signo <= 0 || o->signo >= NSIG)
 		return;
 	if (k->relay && o->group && k->main)
@@ -559,6 +566,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	k->relay = s->relay;
 	k->tty = s->tty != NULL;
 	k->abrupt = s->abrupt;
+	k->delivered = k->interrupted = false;
 	k->begun_ns = settle_now_ns();
 	k->ended.alone = false;
 	if (error == 0 && s->tty && (tty = open_tty(s->tty)) < 0)

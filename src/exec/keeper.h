@@ -72,6 +72,7 @@ struct keeper_note {
 struct keeper_order {
 	int signo;
 	bool group;
+	bool delivered; /* instead of a signal: the caller has all of the command's output, and its result */
 };
 
 /* The keeper's life: it waits for a message, and one with each descriptor of a command, and begins it. */
