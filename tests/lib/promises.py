@@ -70,7 +70,8 @@ def parts_of_test():
                 if MARK.encode() not in f.read():
                     continue
             with open(f'/proc/{d}/cmdline', 'rb') as f:
-                if b' --zygote\0' in f.read():  # it serves no process, and ends with its yard
+                words = f.read()
+                if b' --zygote\0' in words or words.endswith(b'/godwit-gate\0'):  # these serve no one process, and end with their yard
                     continue
             with open(f'/proc/{d}/stat') as f:
                 stat = f.read()
