@@ -6,7 +6,7 @@ cli_sources = files(
     'core/trace_watch.c',
   'exec/broker.c', 'exec/exec.c', 'exec/local.c', 'exec/signals.c', 'exec/streams.c',
   'make/jobs.c', 'make/make.c', 'make/nodes.c', 'make/progress.c', 'make/recipe.c', 'make/recipe_cc.c', 'make/recipe_failed.c',
-    'make/recipe_held.c', 'make/recipe_shared.c', 'make/recipe_system.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
+    'make/recipe_held.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
   'process/adopt.c', 'process/attend.c', 'process/auto.c', 'process/checkpoint.c', 'process/cut_output.c', 'process/inherited.c', 'process/log.c',
     'process/metrics.c', 'process/migrate.c', 'process/mpi_settings.c', 'process/nodes.c', 'process/nproc.c', 'process/pin.c', 'process/ps.c', 'process/report.c',
     'process/retry.c', 'process/run.c', 'process/run_environment.c', 'process/run_mpi.c', 'process/run_turn.c', 'process/status.c', 'process/trace.c',

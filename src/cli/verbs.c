@@ -218,7 +218,7 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "make", .args = "[ARGUMENT OF MAKE...]", .summary = "build with make, the recipes spread over the nodes",
 		.text = "GNU make runs here, unmodified. Compilers, linkers and archivers of its recipes are started on the node that has most to "
-			"spare; where that does not share their directory, they use it over the network. Whatever else a recipe does, it does here, where its result "
+			"spare, where they see this node's compilers, headers and other files. Whatever else a recipe does, it does here, where its result "
 			"cannot change, and the summary says so. How many run at once follows from what is free on the nodes; "
 			"-j of yours is an upper bound. A command that fails because of its node is run again elsewhere, and said so.\n\n"
 			"The first argument that is none of the options below begins those of make. The exit code is make's. See "
@@ -237,7 +237,7 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "cc", .args = "[ARGUMENT OF THE COMPILER...]", .summary = "compile on another node: CC=\"godwit cc\"",
 		.text = "Executes the compiler of GODWIT_CC (default: cc) with these arguments: with -c or -S on the node that has least to do, "
-			"otherwise here. The directory must be shared by the nodes, and that is checked. When the node fails, it is compiled "
+			"otherwise here. It sees this node's compiler, headers and other files. When the node fails, it is compiled "
 			"here, and said so. For builds whose tool is neither make nor ninja, where godwit make would do more.",
 		.examples = EXAMPLES({"godwit cc -c big.c", "as cc -c, on the node that has least to do"},
 			{"GODWIT_CC=clang godwit cc -c big.c", "with another compiler"}),

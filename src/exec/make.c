@@ -64,9 +64,6 @@ int make_receive(int fd, struct make_note *m)
 	m->node[sizeof(m->node) - 1] = '\0';
 	m->why[sizeof(m->why) - 1] = '\0';
 	m->what[sizeof(m->what) - 1] = '\0';
-	m->known.shared[sizeof(m->known.shared) - 1] = '\0';
-	m->known.programs[sizeof(m->known.programs) - 1] = '\0';
-	m->known.system[sizeof(m->known.system) - 1] = '\0';
 	return 1;
 }
 

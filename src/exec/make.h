@@ -4,7 +4,6 @@
  * name: both are the same program, so a message is a structure, sent up to the end of its text.
  *
  *   recipe: BEGIN    coordinator: GO, once there is room    recipe: END; or FAILED or BUSY, and BEGIN again
- *                                                           SHARED at any time before its end
  *   make: HERE; or ALONE, which GO or BUSY answers
  * A recipe that runs at home executes its command after GO; the coordinator then follows its process.
  * Must not: be used between nodes.
@@ -18,12 +17,11 @@
 
 enum make_kind {
 	MAKE_BEGIN, /* here, stays, why, what; text: the command, for people and patterns */
-	MAKE_GO, /* node, "" for this one; text: the daemon's control socket; known */
+	MAKE_GO, /* node, "" for this one; text: the daemon's control socket */
 	MAKE_FAILED, /* the node had reasons of its own, told in text; "" : the recipe itself was at fault */
 	MAKE_BUSY, /* not begun: the node has more to do than GO allowed, which is in running */
 	MAKE_HERE, /* make has started it here itself, with pid, stays, why, what, text; others may follow */
 	MAKE_ALONE, /* make has nothing running: may it start the next one here itself, though that could leave? */
-	MAKE_SHARED, /* known: more than GO has said */
 	MAKE_END, /* status */
 };
 
@@ -34,15 +32,6 @@ enum make_stay {
 };
 
 #define MAKE_TEXT_MAX 2048
-#define MAKE_PROGRAMS 4096 /* bytes of a list of programs: make_rule.h */
-
-/* What recipes have found out about a node: cli/make/recipe_shared.c. */
-struct make_known {
-	char shared[512]; /* the highest directory that it shares, or "" */
-	uint32_t far; /* it does not share that, but uses it over the network: far.h */
-	char programs[MAKE_PROGRAMS]; /* that are the same there */
-	char system[MAKE_PROGRAMS]; /* likewise, of the system's files: make_system.h */
-};
 
 struct make_note {
 	uint32_t kind;
@@ -56,7 +45,6 @@ struct make_note {
 	uint64_t cpu_us; /* END, FAILED: what it has used on the other node */
 	char node[68];
 	char why[64], what[48]; /* BEGIN, with stays; "": that is no news */
-	struct make_known known; /* GO, SHARED */
 	char text[MAKE_TEXT_MAX]; /* with its NUL */
 };
 

@@ -10,7 +10,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "../base/cleanup.h"
 
@@ -343,37 +342,21 @@ static bool blame_variable(struct make_look *l, const char *assignment)
 	return false;
 }
 
-/* Variables by which others take part in what a compiler does, or that name files for it. Environment modules set
+/* Variables by which others take part in what a compiler does. Environment modules set
  * BASH_ENV, which no other shell reads, nor bash by the name of sh. Libtool and Nix's compilers are scripts. */
 static bool environment(struct make_look *l, char *const *env, bool by_bash)
 {
 	static const char *const hooks[] = {
 	    "LD_PRELOAD=",          "FAKEROOTKEY=",         "BASH_ENV=",         "LD_AUDIT=",
 	    "DEPENDENCIES_OUTPUT=", "SUNPRO_DEPENDENCIES=", "CXX_MODULE_MAPPER="};
-	static const char *const dirs[] = {
-	    "CPATH=",        "C_INCLUDE_PATH=", "CPLUS_INCLUDE_PATH=", "OBJC_INCLUDE_PATH=",
-	    "LIBRARY_PATH=", "COMPILER_PATH=",  "GCC_EXEC_PREFIX=",    "LD_LIBRARY_PATH="};
-	char dir[PATH_MAX];
 
 	for (; *env; env++) {
-		if (!strchr("LFBDSCOG", **env) || (!by_bash && !strncmp(*env, "BASH_ENV=", strlen("BASH_ENV="))))
+		if (!strchr("LFBDSC", **env) || (!by_bash && !strncmp(*env, "BASH_ENV=", strlen("BASH_ENV="))))
 			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
 			if (!strncmp(*env, hooks[i], strlen(hooks[i])) && (*env)[strlen(hooks[i])])
 				return make_here(l, "runs with what belongs to this machine", "") ||
 				       blame_variable(l, *env);
-		for (size_t i = 0; i < ARRAY_SIZE(dirs); i++) {
-			if (strncmp(*env, dirs[i], strlen(dirs[i])) != 0)
-				continue;
-			for (const char *p = *env + strlen(dirs[i]); *p; p += *p == ':') {
-				size_t n = strcspn(p, ":");
-
-				if (n && (snprintf(dir, sizeof(dir), "%.*s", (int)n, p) >= (int)sizeof(dir) ||
-					  !make_tool_path(l, dir, false)))
-					return blame_variable(l, *env);
-				p += n;
-			}
-		}
 	}
 	return true;
 }
@@ -382,17 +365,14 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 {
 	struct make_look l = {.rule = ret};
 	struct script s = {.l = &l, .p = script_of(argv)};
-	struct stat st;
 	bool ok;
 
 	ret->why = NULL;
-	ret->what[0] = ret->programs[0] = ret->system[0] = ret->outputs[0] = '\0';
-	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/' || stat(".", &st) < 0) {
+	ret->what[0] = ret->outputs[0] = '\0';
+	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/') {
 		(void)make_here(&l, "has no directory", argv[0]);
 		return;
 	}
-	(void)snprintf(ret->top, sizeof(ret->top), "%s", l.dir);
-	l.dev = st.st_dev;
 	for (char *const *v = env; *v; v++)
 		if (!strncmp(*v, "PATH=", 5))
 			l.path = *v + 5;
@@ -406,8 +386,6 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	}
 	if (ok && !l.works)
 		ret->why = "";
-	else if (ok) /* last, as it is the dearest: most recipes are neither compilers nor have to be one */
-		(void)environment(&l, env,
-				  l.scripts || strstr(ret->programs, "/store/") ||
-				      (s.p && !strcmp(basename(argv[0]), "bash")));
+	else if (ok)
+		(void)environment(&l, env, l.scripts || (s.p && !strcmp(basename(argv[0]), "bash")));
 }

@@ -2,32 +2,23 @@
 /*
  * Which recipes of godwit make may run on another node.
  * Promise: only commands whose every word is understood, and of which is known that they do nothing but read and write
- * files; all of those lie in one directory, which the node must share, or belong to the system, which is the same on
- * all nodes. In doubt the answer is no. Must not: allocate memory, or run anything.
+ * files that another node can get from this one. In doubt the answer is no. Must not: allocate memory, or run anything.
  */
 #ifndef GODWIT_EXEC_MAKE_RULE_H
 #define GODWIT_EXEC_MAKE_RULE_H
 
 #include <limits.h>
-#include <sys/types.h>
 #include "make.h"
+
+constexpr size_t MAKE_OUTPUTS = 4096;
 
 struct make_rule {
 	const char *why; /* it is to run here; NULL: it may leave; "": it is too short for that, which is no news */
 	char what[48]; /* the program or word that decides */
-	char top[PATH_MAX]; /* the directory that holds all its files */
-	char programs[MAKE_PROGRAMS]; /* its compilers and the like, which have to be the same on the node */
-	char system[MAKE_PROGRAMS]; /* likewise, what it may read of the system: make_system.h */
-	char outputs[MAKE_PROGRAMS]; /* files behind > and -o, as many as fit */
+	char outputs[MAKE_OUTPUTS]; /* files behind > and -o, as many as fit, each with a newline */
 };
 
-/* Such a list has a newline behind each path. make_programs_add() is false when the path does not fit. */
-bool make_programs_have(const char *list, const char *path);
-bool make_programs_add(char list[MAKE_PROGRAMS], const char *path);
-
-bool make_is_under(const char *path, const char *dir);
-/* The directory that has all files of the recipe becomes one that has this, too. */
-void make_widen(char *top, const char *real);
+void make_rule_add_output(struct make_rule *rule, const char *path);
 
 /* file and argv as for execve(2); env is that of the command. */
 void make_rule(struct make_rule *ret, const char *file, char *const *argv, char *const *env);
@@ -53,7 +44,6 @@ enum make_tool_kind {
 struct make_tool {
 	enum make_tool_kind kind;
 	char value, link_value; /* what the next word is, by the option before it; see make_tools.c */
-	bool links; /* a compiler that no option stops earlier, or a linker */
 	unsigned operands;
 	char last[PATH_MAX]; /* the last operand of cd and trap */
 };
@@ -62,7 +52,6 @@ struct make_look {
 	struct make_rule *rule;
 	const char *path; /* PATH of the command */
 	char dir[PATH_MAX]; /* where its relative names begin */
-	dev_t dev;
 	bool works; /* it has a command that is worth a way */
 	bool scripts; /* it has a program that may be a script of bash */
 	bool sub; /* within $(...): what is printed becomes a part of words */

@@ -9,10 +9,8 @@
 #include <unistd.h>
 #include "../base/cleanup.h"
 #include "make_rule.h"
-#include "make_system.h"
 
-#define LINKS_MOST 40 /* on one path, as in the kernel */
-#define OUTSIDE "has files that the nodes do not share"
+#define OUTSIDE "has files that only this machine can use"
 #define UNKNOWN "may do more than read and write shared files"
 
 static const struct {
@@ -49,7 +47,7 @@ static const struct {
 };
 
 /* What becomes of an option's value, which follows it, or is its rest: a file that is 'w'ritten or 'r'ead, or 't'ext.
- * 'o': the output, which is written. 'L': a directory of libraries. 'l': it is a word for the linker. '!': with it the
+ * 'o': the output, which is written. 'l': it is a word for the linker. '!': with it the
  * recipe runs here. */
 struct option {
 	const char *name;
@@ -73,7 +71,7 @@ static const struct option of_compilers[] = {
     {"-imacros", 'r'},
     {"-isysroot", 'r'},
     {"--sysroot", 'r'},
-    {"-L", 'L'},
+    {"-L", 'r'},
     {"-B", 'r'},
     {"-T", 'r'},
     {"-D", 't'},
@@ -133,7 +131,7 @@ static const struct option of_linkers[] = {
     {"--soname", 't'},
     {"-h", 't'},
     {"-z", 't'},
-    {"-L", 'L'},
+    {"-L", 'r'},
     {"-T", 'r'},
     {"--script", 'r'},
     {"--version-script", 'r'},
@@ -171,22 +169,22 @@ bool make_here(struct make_look *l, const char *why, const char *what)
 
 /* ---- where files lie --------------------------------------------------------------------------------------------- */
 
-bool make_is_under(const char *path, const char *dir)
+static bool is_under(const char *path, const char *dir)
 {
 	size_t n = strlen(dir);
 
 	return !strncmp(path, dir, n) && (path[n] == '/' || !path[n] || (n && dir[n - 1] == '/'));
 }
 
-/* Do packages bring it, so that it is the same on all nodes? */
+/* Do packages bring it? */
 static bool is_system(const char *path)
 {
 	static const char *const dirs[] = {"/usr", "/lib",  "/lib32", "/lib64",     "/libx32",
 					   "/bin", "/sbin", "/opt",   "/nix/store", "/gnu/store"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(dirs); i++)
-		if (make_is_under(path, dirs[i]))
-			return !make_is_under(path, "/usr/src");
+		if (is_under(path, dirs[i]))
+			return !is_under(path, "/usr/src");
 	return false;
 }
 
@@ -208,86 +206,11 @@ static bool resolve(const struct make_look *l, const char *path, char real[PATH_
 	return stat(real, st) == 0;
 }
 
-void make_widen(char *top, const char *real)
+/* In a view (view.h), parts of these directories are the other node's. */
+static bool is_of_machine(const char *path)
 {
-	while (!make_is_under(real, top)) {
-		char *slash = strrchr(top, '/');
-		slash[slash == top] = '\0';
-	}
-}
-
-/* Is it compared in any case, as a place where compilers look by themselves? */
-static bool is_searched(const char *path)
-{
-	static const char *const trees[] = {SYSTEM_TREES}, *const libraries[] = {SYSTEM_LIBRARY_DIRS};
-
-	for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
-		if (make_is_under(path, trees[i]))
-			return true;
-	for (size_t i = 0; i < ARRAY_SIZE(libraries); i++)
-		if (!strcmp(path, libraries[i]))
-			return true;
-	return false;
-}
-
-static bool reads_system(struct make_look *l, const char *kind, const char *path)
-{
-	char entry[PATH_MAX + 1];
-
-	(void)snprintf(entry, sizeof(entry), "%s%s", kind, path);
-	return make_programs_add(l->rule->system, entry) || make_here(l, "names too many files of the system", path);
-}
-
-/* real: what there is of the path. A library stands for all those of its directory, as a link may name hundreds. */
-static bool reads_named(struct make_look *l, const char *path, char *real, char value)
-{
-	const char *dot = strrchr(path, '.');
-	bool library = strstr(path, ".so.") || (dot && (!strcmp(dot, ".so") || !strcmp(dot, ".a")));
-
-	if (*path == '/' && access(path, F_OK) < 0) /* the node may have it */
-		(void)snprintf(real, PATH_MAX, "%s", path);
-	if (library)
-		*strrchr(real, '/') = '\0';
-	return is_searched(real) || reads_system(l, library || value == 'L' ? SYSTEM_LIBRARIES : SYSTEM_TREE, real);
-}
-
-/* Replaces the first symbolic link on the path by its target. False: there is none. */
-static bool follow_link(char path[PATH_MAX], char link[PATH_MAX])
-{
-	char part[PATH_MAX], to[PATH_MAX];
-
-	for (size_t at = 0, n; path[at]; at += n) {
-		ssize_t len;
-
-		n = 1 + strcspn(path + at + 1, "/");
-		(void)snprintf(part, sizeof(part), "%.*s", (int)(at + n), path);
-		len = readlink(part, to, sizeof(to) - 1);
-		if (len < 0)
-			continue;
-		part[at + 1] = to[len] = '\0';
-		if (!realpath(part, link))
-			return false;
-		len = link[1] ? (ssize_t)strlen(link) : 0;
-		(void)snprintf(link + len, PATH_MAX - (size_t)len, "%.*s", (int)n, path + at);
-		(void)snprintf(part, sizeof(part), "%.*s/%s%s", *to == '/' ? 0 : (int)at, path, to, path + at + n);
-		(void)snprintf(path, PATH_MAX, "%s", part);
-		return true;
-	}
-	return false;
-}
-
-/* The node gets the word as it stands. So it needs each link on the way that it does not see among the shared files. */
-static bool passes_links(struct make_look *l, const char *word, const char *real)
-{
-	char path[PATH_MAX], link[PATH_MAX];
-
-	(void)snprintf(path, sizeof(path), "%s%s%s", *word == '/' ? "" : l->dir, *word == '/' ? "" : "/", word);
-	for (int i = 0; i < LINKS_MOST && strcmp(path, real) != 0 && follow_link(path, link); i++) {
-		if (!make_is_under(link, l->rule->top) && !(is_system(link) && is_system(real)) &&
-		    !reads_system(l, SYSTEM_LINK, link))
-			return false;
-	}
-	return true;
+	return is_under(path, "/proc") || is_under(path, "/sys") || is_under(path, "/run") ||
+	       (is_under(path, "/dev") && !is_under(path, "/dev/shm"));
 }
 
 static bool use_path(struct make_look *l, const char *path, char value)
@@ -297,19 +220,24 @@ static bool use_path(struct make_look *l, const char *path, char value)
 
 	if (!strcmp(path, "/dev/null"))
 		return true;
-	/* /dev/fd/3 and /dev/stdout may lead to a shared file, but only for this process. */
-	if (make_is_under(path, "/dev/fd") || !strncmp(path, "/dev/std", 8) || make_is_under(path, "/proc"))
+	/* /dev/fd/3 and /dev/stdout may lead to a regular file, but only for this process. */
+	if (is_under(path, "/dev/fd") || !strncmp(path, "/dev/std", 8) || is_under(path, "/proc"))
 		return make_here(l, "needs a descriptor of make, or this machine's /proc", path);
-	if (!resolve(l, path, real, &st))
+	if (!resolve(l, path, real, &st) || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
 		return make_here(l, OUTSIDE, path);
-	if (!make_is_under(real, l->rule->top) && is_system(real))
-		return value == 'w' ? make_here(l, "writes to the system", path)
-				    : passes_links(l, path, real) && reads_named(l, path, real, value);
-	if (st.st_dev != l->dev || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
-		return make_here(l, OUTSIDE, path);
-	make_widen(l->rule->top, real);
-	/* All of "/" is shared by none. */
-	return l->rule->top[1] ? passes_links(l, path, real) : make_here(l, OUTSIDE, path);
+	if (is_under(real, l->dir))
+		return true;
+	if (value == 'w' && is_system(real))
+		return make_here(l, "writes to the system", path);
+	return !is_of_machine(real) || make_here(l, OUTSIDE, path);
+}
+
+void make_rule_add_output(struct make_rule *rule, const char *path)
+{
+	size_t n = strlen(rule->outputs);
+
+	if (!strchr(path, '\n') && n + strlen(path) + 2 <= MAKE_OUTPUTS)
+		(void)snprintf(rule->outputs + n, MAKE_OUTPUTS - n, "%s\n", path);
 }
 
 bool make_tool_output(struct make_look *l, const char *path)
@@ -317,7 +245,7 @@ bool make_tool_output(struct make_look *l, const char *path)
 	char full[PATH_MAX];
 
 	if (snprintf(full, sizeof(full), "%s/%s", *path == '/' ? "" : l->dir, path) < (int)sizeof(full))
-		(void)make_programs_add(l->rule->outputs, full);
+		make_rule_add_output(l->rule, full);
 	return use_path(l, path, 'w');
 }
 
@@ -390,28 +318,6 @@ static bool is_ccache(const char *real)
 	return is_system(real) && !strcmp(base_of(real), "ccache");
 }
 
-bool make_programs_have(const char *list, const char *path)
-{
-	size_t n = strlen(path);
-
-	for (; *list; list += strcspn(list, "\n") + 1)
-		if (!strncmp(list, path, n) && list[n] == '\n')
-			return true;
-	return false;
-}
-
-bool make_programs_add(char list[MAKE_PROGRAMS], const char *path)
-{
-	size_t n = strlen(list);
-
-	if (make_programs_have(list, path))
-		return true;
-	if (strchr(path, '\n') || n + strlen(path) + 2 > MAKE_PROGRAMS)
-		return false;
-	(void)snprintf(list + n, MAKE_PROGRAMS - n, "%s\n", path);
-	return true;
-}
-
 /* The file that a shell would execute, without links. ccache under a compiler's name executes the next one in PATH. */
 static bool find_program(const struct make_look *l, const char *word, char real[PATH_MAX])
 {
@@ -446,9 +352,9 @@ static bool is_true_program(struct make_look *l, const char *word)
 	if (!is_system(real))
 		return make_here(l, "runs a program that is not installed in /usr or /opt", word);
 	if (!kind_of(base_of(real)) || (fd = open(real, O_RDONLY | O_CLOEXEC)) < 0 ||
-	    read(fd, head, sizeof(head)) != sizeof(head) || memcmp(head, "\177ELF", sizeof(head)) != 0 ||
-	    !make_programs_add(l->rule->programs, real))
+	    read(fd, head, sizeof(head)) != sizeof(head) || memcmp(head, "\177ELF", sizeof(head)) != 0)
 		return make_here(l, UNKNOWN, word);
+	l->scripts |= strstr(real, "/store/") != nullptr;
 	return true;
 }
 
@@ -461,8 +367,7 @@ static bool begin(struct make_look *l, const char *word)
 	l->tool.kind = kind_of(name);
 	if (l->tool.kind) {
 		l->works = true;
-		l->tool.links = l->tool.kind != TOOL_OBJECTS;
-		return is_true_program(l, word) && (l->tool.kind != TOOL_COMPILER || reads_system(l, SYSTEM_TREE, ""));
+		return is_true_program(l, word);
 	}
 	for (size_t i = 0; i < ARRAY_SIZE(helpers); i++)
 		if (!strcmp(helpers[i].name, name) && (name == word || is_system(word)))
@@ -556,9 +461,6 @@ static bool compiler_word(struct make_look *l, const char *word)
 		t->value = '\0';
 		return word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->link_value);
 	}
-	if (!t->value && t->kind == TOOL_COMPILER &&
-	    (!strcmp(word, "-c") || !strcmp(word, "-S") || !strcmp(word, "-E")))
-		t->links = false;
 	if (!t->value && !strncmp(word, "-W", 2) && word[2] && strchr("alp", word[2]) && word[3] == ',')
 		return passed_on(l, word);
 	return t->kind == TOOL_LINKER ? word_by(l, of_linkers, ARRAY_SIZE(of_linkers), word, &t->value)
@@ -676,9 +578,6 @@ bool make_tool_end(struct make_look *l)
 {
 	bool ok = l->tool.kind != TOOL_CD || change_directory(l);
 
-	if (ok && l->tool.links)
-		ok = reads_system(l, SYSTEM_LIBRARIES, "");
-	l->tool.links = false;
 	l->tool.kind = TOOL_NONE;
 	l->tool.value = l->tool.link_value = '\0';
 	l->tool.operands = 0;

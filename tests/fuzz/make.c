@@ -67,7 +67,7 @@ static void start(uint8_t how, char **argv, char **env)
 	started = 0;
 	must(preload_spawn(&pid, argv[0], NULL, NULL, argv, env) == 0 && started == 1);
 	make_rule(&rule, argv[0], argv, env);
-	must(ENDS(rule.what) && ENDS(rule.programs) && (rule.why || rule.top[0] == '/'));
+	must(ENDS(rule.what) && ENDS(rule.outputs));
 	make_describe(argv, text, sizeof(text));
 	must(ENDS(text));
 	while (named_next(&named))
@@ -102,7 +102,6 @@ static void read_note(const uint8_t *p, size_t n)
 	must(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, pair) == 0);
 	if (send(pair[0], p, n, 0) > 0 && make_receive(pair[1], &m) == 1) {
 		must(m.kind <= MAKE_END && ENDS(m.text) && ENDS(m.node) && ENDS(m.why) && ENDS(m.what));
-		must(ENDS(m.known.shared) && ENDS(m.known.programs) && ENDS(m.known.system));
 	}
 	(void)close(pair[0]);
 	(void)close(pair[1]);

@@ -6,11 +6,13 @@
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh" "$1"
 
+# A wrapper script in the place of gcc would keep every recipe local, so the distribution's compiler comes first.
+[ "$(head -c 2 "$(command -v gcc)" 2>/dev/null)" != '#!' ] || PATH=$bin:/usr/bin:$PATH
 for program in make gcc ninja; do
 	command -v $program >/dev/null || { echo "$test_name: needs $program; skipped"; exit 77; }
 done
 # g COMMAND...: as an ordinary user on n1
-g() { timeout 120 godwit sandbox on -u games n1 "$@"; }
+g() { timeout 120 godwit sandbox on -u games n1 "$@" 9>&-; }
 # what is tested is most often that a recipe is the same elsewhere, so it goes there whatever it does
 gm() { g godwit make --quiet --remote '*' "$@" </dev/null; }
 pm() { g make "$@" </dev/null; }

@@ -36,7 +36,6 @@ struct make_node {
 	uint64_t busy_ns; /* until when that is believed */
 	unsigned failures;
 	uint64_t until_ns; /* it is left alone */
-	struct make_known known;
 	/* for the summary */
 	unsigned done, refused;
 	uint64_t wall_ns;

@@ -5,6 +5,9 @@
  * the command, which then runs elsewhere; what has been lost is not started again before its node must have ended it.
  * Must not: run anything while another copy of it may still run.
  *
+ * On another node, a command that the rule has let go runs in a view of this node's files (exec/view.h). So it uses
+ * this node's compiler, headers and libraries, whatever the other one has.
+ *
  * At home the command takes this process, so that nothing is between it and make.
  */
 #include <errno.h>
@@ -29,6 +32,7 @@
 #include "exec/place.h"
 #include "cli/core/out.h"
 #include "recipe.h"
+#include "wire/reasons.h"
 
 #define ATTEMPTS 3 /* on other nodes */
 #define OUTPUTS_MAX 16
@@ -66,7 +70,10 @@ static bool input_is_shared(void)
 static void tell(struct recipe *r, enum make_kind kind, int status, const struct exec_usage *used, const char *text)
 {
 	struct make_note m = {.kind = kind, .status = status, .cpu_us = used ? used->user_us + used->system_us : 0};
+	size_t n = strlen(r->node);
 
+	if (!strncmp(text, r->node, n) && !strncmp(text + n, ": ", 2)) /* Whoever prints it names the node. */
+		text += n + 2;
 	(void)snprintf(m.text, sizeof(m.text), "%s", text);
 	(void)snprintf(r->why, sizeof(r->why), "%s", text);
 	if (r->fd >= 0)
@@ -87,7 +94,6 @@ static void wait_for_place(struct recipe *r, bool here)
 		run_here(r);
 	(void)snprintf(r->node, sizeof(r->node), "%s", m.node);
 	(void)snprintf(r->at, sizeof(r->at), "%s", m.text);
-	r->known = m.known;
 	r->vouched = m.vouched;
 	r->most = m.most;
 }
@@ -161,7 +167,7 @@ static bool failed_far(int status)
 
 /* The regular files among a recipe's outputs, with their times; zero: there is none. */
 struct outputs {
-	char list[MAKE_PROGRAMS];
+	char list[MAKE_OUTPUTS];
 	const char *path[OUTPUTS_MAX];
 	struct timespec written[OUTPUTS_MAX];
 	size_t n;
@@ -198,6 +204,31 @@ static void outdate_outputs(const struct outputs *before)
 	}
 }
 
+/* The output of a command in a view is held back. Sets *ret_again if it has failed, and is to run here instead. */
+static enum exec_result attempt_in_view(const struct recipe *r, struct exec_session *s, bool *ret_again, struct err *e)
+{
+	struct recipe_held held;
+	enum exec_result result;
+	int error;
+
+	if (r->sync)
+		fresh_command(r->argv);
+	s->view = true;
+	recipe_hold(&held);
+	result = exec_attempt(s, e);
+	*ret_again = !s->interrupted && (result != EXEC_DONE || failed_far(s->status));
+	error = recipe_let_go(&held, !*ret_again);
+	if (error && error != -EPIPE)
+		exec_tell_unwritten(s, -error);
+	s->tail->n = 0;
+	return result;
+}
+
+static bool lacks_view(enum exec_result result, const struct err *e)
+{
+	return result == EXEC_NO_COMMAND || (result == EXEC_NOT_BEGUN && e->reason == REASON_DIRECTORY);
+}
+
 /* The exit code of the command, or -1: it is to be placed again, here if *here. */
 static int run_there(struct recipe *r, bool *here)
 {
@@ -207,45 +238,38 @@ static int run_there(struct recipe *r, bool *here)
 				 .node = r->node,
 				 .argv = r->argv,
 				 .env = env ? env : environ,
-				 .sync = r->sync,
 				 .most = r->most,
 				 .defers = *r->rule.outputs,
 				 .ends_whole = true, /* ninja and timeout signal a group, which we cannot see */
+				 .abrupt = true, /* After our SIGKILL, it must neither go on nor clean up. */
 				 .tail = &said};
 	struct make_note busy = {.kind = MAKE_BUSY};
-	struct recipe_held held;
 	struct outputs outputs;
-	enum exec_result result;
+	enum exec_result result = EXEC_NOT_BEGUN;
 	struct err e = {0};
-	bool again = false;
+	bool in_view = !r->rule.why && !r->gatekeeper, again = false;
 	uint64_t ended;
 	char why[400] = "";
 	off_t ends[3];
-	int error;
 
 	said.n = 0;
 	said.text[0] = '\0';
 	exec_look(&s, r->no_stdin, true);
 	show_terminal(&s);
 	note_output(ends);
-	if (r->sync)
-		place_written(); /* by recipes that ran here */
 	*here = ++r->failed >= ATTEMPTS;
-	if (!r->rule.why && !recipe_is_shared(r, why, sizeof(why))) {
-		tell(r, MAKE_FAILED, 0, NULL, why);
-		return -1;
-	}
-	s.far = r->known.far ? r->known.shared : NULL;
-	if (r->known.far)
-		recipe_hold(&held);
 	look_at_outputs(r, &outputs);
-	result = exec_attempt(&s, &e);
-	if (r->known.far) {
-		again = !s.interrupted && (result != EXEC_DONE || failed_far(s.status));
-		error = recipe_let_go(&held, !again);
-		if (error && error != -EPIPE)
-			exec_tell_unwritten(&s, -error);
-		said.n = 0;
+	if (in_view)
+		result = attempt_in_view(r, &s, &again, &e);
+	if (!in_view || (r->vouched && lacks_view(result, &e))) {
+		e = (struct err){};
+		s.view = false;
+		s.sync = r->sync;
+		if (r->sync)
+			place_written(); /* by recipes that ran here */
+		result = exec_attempt(&s, &e);
+		again = result == EXEC_DONE && s.status && !s.interrupted && !r->gatekeeper &&
+			recipe_failed_there(r, s.status, said.text, why, sizeof(why));
 	}
 	if (s.interrupted) { /* whatever came of it, it is not to run again */
 		s.status = result == EXEC_DONE ? s.status : s.interrupted;
@@ -256,9 +280,9 @@ static int run_there(struct recipe *r, bool *here)
 	}
 	switch (result) {
 	case EXEC_DONE:
-		if (r->known.far ? again : s.status && recipe_failed_there(r, s.status, said.text, why, sizeof(why))) {
+		if (again) {
 			disown_output(r, why, said.n, ends);
-			tell(r, MAKE_FAILED, s.status, &s.usage, r->known.far ? "" : why);
+			tell(r, MAKE_FAILED, s.status, &s.usage, why);
 			*here = true;
 			return -1;
 		}
@@ -378,8 +402,9 @@ int verb_cc(struct cli *cx)
 	}
 	memcpy(argv + n, cx->argv, (size_t)cx->argc * sizeof(*argv));
 	r.file = argv[0];
-	r.no_stdin = !recipe_cc_is_opaque(argv) && recipe_cc_may_leave(cx->argv, &r.rule);
-	if (!r.no_stdin && exec_may_here(cx->at, &gatekeeper) == 0)
+	r.no_stdin = recipe_cc_may_leave(argv, &r.rule);
+	r.gatekeeper = exec_may_here(cx->at, &gatekeeper) < 0;
+	if (!r.no_stdin && !r.gatekeeper)
 		run_here(&r);
 	if (!ask_place(&r, cx->at))
 		compile_here(cx, &r);

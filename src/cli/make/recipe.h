@@ -20,27 +20,16 @@ struct recipe {
 	uint32_t most; /* see EXEC_START */
 	struct make_rule rule;
 	enum make_stay stays;
-	struct make_known known; /* of the node */
 	int failed; /* attempts on other nodes */
 	char why[MAKE_TEXT_MAX]; /* the last of them, for who compiles here then */
-	bool vouched; /* see MAKE_GO */
+	bool vouched; /* The user accepts the node's own files, if it cannot get ours. */
+	bool gatekeeper; /* This node runs nothing, and serves no files. */
 	bool no_stdin;
 	bool sync; /* godwit make --sync */
 };
 
-/* recipe_shared.c: has the node all files of the recipe, and its compilers? Then r->known says how. why: what it has
- * not. */
-bool recipe_is_shared(struct recipe *r, char *why, size_t cap);
-
-/* recipe_system.c: are these files of the system, an entry of make_system.h, the same on the node? why: which is not.
- */
-bool recipe_same_system(const struct recipe *r, const char *entry, char *why, size_t cap);
-
-/* recipe_cc.c: questions to the compiler and links stay here, as they are short or read what is in the caches here. So
- * does what writes where no node can. Fills top and outputs of an empty rule. */
+/* recipe_cc.c: may this command of godwit cc run on another node? Notes its output in an empty rule. */
 bool recipe_cc_may_leave(char **argv, struct make_rule *rule);
-/* Has the command a response file, a plugin or another word whose effect on another node cannot be told? */
-bool recipe_cc_is_opaque(char **argv);
 
 /* recipe_held.c: from now on, what is written to descriptors 1 and 2 waits; then it is said, or forgotten. */
 struct recipe_held {

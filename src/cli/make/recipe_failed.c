@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Why has a command of a build failed on another node? Promise: what is said to be the node's own failure can be seen:
- * a file that is here and not there, no space there, SIGKILL. Must not: judge what the command means, or take longer
- * than a short command does.
+ * Why has a command that left by --remote failed on its node? Promise: what is said to be the node's own failure can be
+ * seen: a file that is here and not there, no space there, SIGKILL. Must not: judge what the command means, or take
+ * longer than a short command does.
  *
  * It looks for the files that the command line names, and for those of which the last 16 KB of output say "No such file
  * or directory", "cannot find -lx" or "not found". A file that neither node has is an error of the makefile.
@@ -22,7 +22,7 @@
 #include "base/clock.h"
 #include "base/sock.h"
 #include "exec/fresh.h"
-#include "exec/make_system.h"
+#include "machine.h"
 #include "recipe.h"
 
 #define PROBE_NS (10 * NSEC_PER_SEC)
@@ -156,7 +156,9 @@ static void read_complaints(const char *said, struct recipe_names *to, struct re
 struct recipe_names recipe_names(char **argv, const char *said)
 {
 	/* where compilers and linkers look without being told */
-	static const char *const searched[] = {SYSTEM_TREES, "/usr/include/" MACHINE_TRIPLET, SYSTEM_LIBRARY_DIRS};
+	static const char *const searched[] = {"/usr/local/include", "/usr/include",   "/usr/include/" MACHINE_TRIPLET,
+					       "/usr/local/lib64",   "/usr/local/lib", "/usr/lib/" MACHINE_TRIPLET,
+					       "/usr/lib64",         "/usr/lib"};
 	_cleanup_(recipe_names_release) struct recipe_names of_command = {.n = 0}, dirs = {.n = 0};
 	struct recipe_names all = {.n = 0};
 	struct named next = {.argv = argv};

@@ -273,8 +273,6 @@ static void job_event(void *arg, int fd, uint32_t events)
 		begun_here(b, &m);
 	} else if (r == 1 && m.kind == MAKE_ALONE) {
 		(void)!make_send(j->fd, &(struct make_note){.kind = is_alone_here(b) ? MAKE_GO : MAKE_BUSY});
-	} else if (r == 1 && m.kind == MAKE_SHARED) {
-		b->nodes.list[j->node].known = m.known;
 	} else if (r == 1 && m.kind == MAKE_FAILED) {
 		failed(j, &m);
 	} else if (r == 1 && m.kind == MAKE_BUSY && j->state == JOB_RUNNING) {
@@ -308,7 +306,6 @@ void make_schedule(struct build *b)
 		j->state = JOB_RUNNING;
 		make_nodes_begin(&b->nodes, i, now);
 		(void)snprintf(m.node, sizeof(m.node), "%s", i ? b->nodes.list[i].name : "");
-		m.known = b->nodes.list[i].known;
 		m.vouched = matches(b, "--remote", j->command);
 		(void)snprintf(m.text, sizeof(m.text), "%s", b->control);
 		if (make_send(j->fd, &m) < 0)

@@ -76,8 +76,6 @@ void make_summary(const struct make_history *h, const struct make_nodes *all, do
 			      i ? (double)n->cpu_us / 1e6 : cpu_here);
 		if (n->refused)
 			(void)fprintf(f, ", busy %u times", n->refused);
-		if (n->known.far)
-			(void)fprintf(f, ", with %s of this node over the network", n->known.shared);
 		(void)fputc('\n', f);
 	}
 	for (size_t i = 0; list && i < h->n && i < LONGEST && duration(list[i]) >= NSEC_PER_SEC; i++) {

@@ -66,6 +66,21 @@ cat "$work/outdated/err" && ls -l --full-time # for whoever reads a failure: whe
 has "what another node has made after that is out of date" ./t "$(find . -name 't?' ! -newermt 1971-01-01)"
 is "but nothing that it has not written" kept "$(find kept -newermt 1971-01-01)"
 
+# Locally, SIGKILL leaves no command that could go on or clean up.
+project killed <<'END'
+all: $(foreach i,1 2 3,t$i)
+t%:
+	@trap 'touch $@' HUP TERM; uname -n >>places; sleep 4325 & wait; touch $@
+END
+start killed n1 -u games setsid godwit make --quiet --no-stdin --remote '*' -C "$PWD"
+all_wait() { [ "$(sleepers 4325)" = 3 ]; }
+wait_for "recipes run that would make their targets" 30 all_wait
+on n1 kill -KILL -- "-$pid"
+shells_gone() { for node in n1 n2 n3; do ! on $node pgrep -f 'sleep 432[5]' >/dev/null || return 1; done; }
+wait_for "SIGKILL ends them" 30 shells_gone
+elsewhere "also on other nodes" places
+is "and none has made its target" "" "$(find . -name 't?')"
+
 project whole </dev/null
 printf 'rule r\n  command = sleep 4324; : >$out\nbuild a: r\nbuild b: r\nbuild c: r\n' >build.ninja
 start whole n1 -u games godwit make --quiet --remote '*' --tool ninja -C "$PWD"

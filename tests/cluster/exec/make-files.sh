@@ -123,7 +123,7 @@ own sh -c 'rm *.o program include/version.h'
 own godwit make >"$work/out" 2>"$work/err" || bad "a build there: $(cat "$work/err")"
 own_sums >"$work/spread"
 equal "the same files, byte by byte" cat
-has "other nodes use it over the network" " of this node over the network" "$(grep '^  n[23]' "$work/err")"
+has "other nodes use it over the network" " recipes " "$(grep '^  n[23]' "$work/err")"
 own sh -c 'echo "#define VERSION 60" >include/version.h'
 own godwit make --quiet >"$work/out" 2>"$work/err" || bad "once more: $(cat "$work/err")"
 is "they see what has changed" 63 "$(own ./program; echo $?)"
@@ -146,12 +146,12 @@ says "output that cannot be written is a failure" 2 "No space left" streams 'pri
 # missing there: what is below /tmp needs no directory of that name
 for node in n2 n3; do on $node mount -t tmpfs none /tmp; done
 own godwit make -B >"$work/out" 2>"$work/err" || bad "where it is missing: $(cat "$work/err")"
-[ "${work#/tmp/}" = "$work" ] || has "not even its name there" " of this node over the network" "$(grep '^  n[23]' "$work/err")"
+[ "${work#/tmp/}" = "$work" ] || has "not even its name there" " recipes " "$(grep '^  n[23]' "$work/err")"
 is "nothing is left there" 0 "$(on n2 ls -A /tmp | wc -l)"
 for node in n2 n3; do on $node umount /tmp; done
 for node in n2 n3; do on $node umount -l /run/mfs; done
 own godwit make -B >"$work/out" 2>"$work/err" || bad "without /mfs: $(cat "$work/err")"
-has "without /mfs it runs here, and why is said" "cannot be used from here: " "$(cat "$work/err")"
+has "without /mfs it runs here, and why is said" "(/mfs)" "$(cat "$work/err")"
 on n1 umount "$work/own"
 
 result

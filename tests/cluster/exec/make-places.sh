@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
-# godwit make: a recipe stays here if it might have another result elsewhere; a node that fails costs time but no build.
+# godwit make: a recipe has the local result or stays here; a node that fails costs time but no build.
 # check: timeout 450
 set -u
 # shellcheck source=tests/lib/builds.sh
@@ -38,74 +38,77 @@ END
 on n1 chmod 777 /run/godwit
 g godwit make </dev/null >"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/err")"
 is "what is written outside of the shared directories is here" "1 2 3 4 5 6 " "$(on n1 sh -c 'cat /run/godwit/i?; rm /run/godwit/i?' | tr '\n' ' ')"
-has "and it is told" "6 recipes ran only here, because each has files that the nodes do not share: i1" "$(sed 's/: i[2-6] /: i1 /' "$work/err")"
+has "and it is told" "6 recipes ran only here, because each has files that only this machine can use: i1" "$(sed 's/: i[2-6] /: i1 /' "$work/err")"
 has "compilers go" " recipes " "$(grep "^  n[23]" "$work/err")"
-# another one in its place; what is made of it would differ from what is made here
-for node in n2 n3; do on $node mount --bind /bin/true "$(realpath "$(command -v gcc)")"; done
-g godwit make -B f1.o f2.o f3.o f4.o </dev/null >"$work/out" 2>"$work/err" || bad "a build with other compilers: $(cat "$work/err")"
-has "not to where the compiler is another one" "is another one there" "$(cat "$work/err")"
-is "which has made nothing" "" "$(grep '^  n[23]' "$work/err")"
-printf 'all: first $(foreach i,1 2 3 4,f$i.o)\nfirst: a1 a2 a3 a4\na%%:\n\tar rc $@.a\nf%%.o: first\n\tgcc -c -x c /dev/null -o $@\n' >later.mk
-rm f?.o
-g godwit make --quiet -r -f later.mk </dev/null >"$work/out" 2>"$work/err"
-is "nor after other programs have gone there" "f1.o f2.o f3.o f4.o" "$(echo f?.o)"
-for node in n2 n3; do on $node umount "$(realpath "$(command -v gcc)")"; done
 
-echo "# other headers and libraries"
+echo "# other compilers, headers and libraries"
 project system <<'END'
-all: $(foreach i,1 2 3 4 5 6,f$i.o)
+all: $(foreach i,1 2 3 4 5 6,f$i.o p$i)
 f%.o:
-	gcc -include version.h -c f.c -o $@
+	$(CC) -c f.c -o $@
+p%:
+	$(CC) -o $@ p.c -lanswer
 END
-echo 'int v = VERSION;' >f.c
-spread() { rm -f f?.o; g godwit make "$@" </dev/null >"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/err")"; grep -c '^  n[23]' "$work/err"; }
-# Each node gets a /usr of its own, with a header of the same length.
-for node in n1 n2 n3; do
-	on $node sh -c "mkdir /run/up /run/work && mount -t overlay -o lowerdir=/usr,upperdir=/run/up,workdir=/run/work usr /usr &&
-		echo '#define VERSION 1' >/usr/include/version.h && touch -d 200${node#n}-01-01 /usr/include/version.h" ||
-		{ bad "$node gets no /usr of its own"; exit 1; }
-done
-has "equal ones of another time do not matter" " recipes " "$(spread >/dev/null; grep "^  n[23]" "$work/err")"
-on n2 sed -i s/1/2/ /usr/include/version.h
-on n3 sh -c 'sed s/1/2/ /usr/include/version.h >/usr/local/include/version.h'
-is "another one, or one that is found first, keeps recipes here" 0 "$(spread)"
-has "it is named" "/usr/include/version.h is not the same there" "$(cat "$work/err")"
-has "unless --remote allows it" " recipes " "$(spread --remote 'gcc *' >/dev/null; grep "^  n[23]" "$work/err")"
-on n2 rm /usr/include/version.h
-on n3 rm /usr/include/version.h /usr/local/include/version.h
-has "a header that only this node has" "/usr/include/version.h is not there" "$(spread >/dev/null; cat "$work/err")"
-is "fails no build" 6 "$(find . -name 'f?.o' | wc -l)"
-# A compiler does not fail for a header that the source only tests for, nor for a link that leads to another one.
-on n1 sh -c 'touch /usr/include/optional.h; echo here >/run/linked.h'
-for node in n2 n3; do on $node sh -c 'echo there >/run/linked.h'; done
+cat >f.c <<'END'
+#include <version.h>
+#include "linked.h"
+#include "/run/absolute.h"
+#include "below/mounted.h"
+int values[] = {VERSION, LINKED, ABSOLUTE, MOUNTED};
+#if __has_include(<optional.h>)
+int optional;
+#endif
+#if __has_include(<surplus.h>)
+int surplus;
+#endif
+END
+echo 'int answer(void); int main(void) { return answer(); }' >p.c
+echo 'int answer(void) { return 42; }' >answer.c
+gcc -fPIC -c answer.c && ar rc libanswer.a answer.o && gcc -shared -o libanswer.so answer.o
 ln -s /run/linked.h linked.h
-printf '#include "linked.h"\n#if __has_include(<optional.h>)\nfound\n#endif\n' >tests.c
-printf 'all: f1.o f2.o f3.o f4.o f5.o f6.o\nf%%.o:\n\tgcc -E -P tests.c -o $@\n' >tests.mk
-results() { for f in f?.o; do xargs <"$f"; done | sort -u; }
-spread -f tests.mk >/dev/null
-is "an optional header and a linked one go unnoticed" there "$(results | grep -vx 'here found')"
-on n1 sh -c 'mkdir -p /usr/include/tbb && touch /usr/include/tbb/tbb.h'
-for node in n2 n3; do on $node rm -f /usr/include/tbb/tbb.h; done
-is "one that libstdc++ tests for keeps recipes here" "0 here found" "$(spread -f tests.mk) $(results)"
-has "and is named" "/usr/include/tbb/tbb.h is not the same there" "$(cat "$work/err")"
-on n1 rm /usr/include/tbb/tbb.h
-for node in n2 n3; do on $node sh -c 'echo >>/usr/bin/as'; done
-has "another assembler" "/usr/bin/as is not the same there" "$(spread >/dev/null; cat "$work/err")"
-for node in n1 n2 n3; do on $node umount -l /usr; done
+mkdir below
+# Each node gets a /usr of its own. Its version.h has the same size and time as the others.
+for node in n1 n2 n3; do
+	on $node sh -ec "mkdir /run/up /run/work; mount -t overlay -o lowerdir=/usr,upperdir=/run/up,workdir=/run/work usr /usr
+		mount -t tmpfs none below; cp libanswer.a /usr/lib
+		echo '#define VERSION ${node#n}' >/usr/include/version.h; touch -d 2001-01-01 /usr/include/version.h
+		echo '#define LINKED ${node#n}' >/run/linked.h; echo '#define ABSOLUTE ${node#n}' >/run/absolute.h
+		echo '#define MOUNTED ${node#n}' >below/mounted.h" || { bad "$node gets no /usr of its own"; exit 1; }
+done
+on n1 sh -c 'touch /usr/include/optional.h; cp libanswer.so /usr/lib'
+for node in n2 n3; do on $node touch /usr/include/surplus.h; done
+on n2 cp --remove-destination /bin/true "$(realpath /usr/bin/as)"
+on n3 rm "$(realpath /usr/bin/gcc)"
+sums() { sha256sum f?.o p?; rm -f f?.o p?; }
+pm CC=/usr/bin/gcc >/dev/null || bad "plain make fails"
+sums >"$work/plain"
+g godwit make CC=/usr/bin/gcc </dev/null >"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/err")"
+sums >"$work/spread"
+equal "the files are those of plain make" cat
+has "other nodes have made some" " recipes " "$(grep '^  n[23]' "$work/err")"
+has "and none was made twice" " 0 run again" "$(cat "$work/err")"
+printf '#!/bin/sh\nuname -n >>places\nexec /usr/bin/gcc "$@"\n' >compiler
+chmod 755 compiler
+by_cc() { # until the other nodes have little enough load to get one
+	g env GODWIT_CC=./compiler make -B -j6 CC='godwit cc' </dev/null >"$work/out" 2>&1 && grep -q '^n[23]$' places
+}
+wait_for "godwit cc uses other nodes" 60 by_cc
+sums >"$work/spread"
+equal "and makes the same files" cat
+for node in n1 n2 n3; do on $node umount -l /usr "$PWD/below"; done
 
 echo "# a link that leads elsewhere on the others"
 project linked <<'END'
 all: $(foreach i,1 2 3 4 5 6,f$i.o)
 f%.o:
-	$(CC) -E -P /run/project/f.c >$@
+	gcc -E -P /run/project/f.c >$@
 END
 mkdir old && echo old >old/f.c && echo new >f.c
 on n1 ln -s "$PWD" /run/project
 for node in n2 n3; do on $node ln -s "$PWD/old" /run/project; done
-is "keeps recipes here" "0 new" "$(spread) $(sort -u f?.o)"
-has "and is named" "/run/project is not the same symbolic link there" "$(cat "$work/err")"
-for node in n2 n3; do on $node ln -sfn "$PWD" /run/project; done
-has "the same one does not" " recipes " "$(spread >/dev/null; grep "^  n[23]" "$work/err")"
+g godwit make </dev/null >"$work/out" 2>"$work/err" || bad "the build fails: $(cat "$work/err")"
+is "is followed as it is here" new "$(sort -u f?.o)"
+has "on other nodes, too" " recipes " "$(grep '^  n[23]' "$work/err")"
 
 echo "# reasons of a node"
 # /run/godwit is each node's own

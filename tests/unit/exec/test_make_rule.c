@@ -47,15 +47,13 @@ static void look(struct make_rule *r, const char *script, const char *variable)
 	make_rule(r, argv[0], argv, env);
 }
 
-static void expect_leaves(const char *script, const char *top)
+static void expect_leaves(const char *script)
 {
-	char want[PATH_MAX];
 	struct make_rule r;
 
 	look(&r, script, NULL);
-	(void)snprintf(want, sizeof(want), "%s%s", dir, top);
-	if (r.why || strcmp(r.top, want) != 0)
-		fail_msg("%s: %s %s, in %s", script, r.what, r.why ? r.why : "leaves", r.top);
+	if (r.why)
+		fail_msg("%s: %s %s", script, r.what, r.why);
 }
 
 static void expect_stays(const char *script, const char *what)
@@ -64,39 +62,34 @@ static void expect_stays(const char *script, const char *what)
 
 	look(&r, script, NULL);
 	if (!r.why || strcmp(r.what, what) != 0)
-		fail_msg("%s: %s %s, in %s", script, r.what, r.why ? r.why : "leaves", r.top);
+		fail_msg("%s: %s %s", script, r.what, r.why ? r.why : "leaves");
 }
 
 static void test_leaves(void **state)
 {
 	char in_build[PATH_MAX + 200];
 
-	expect_leaves("gcc -O2 -Wall -c main.c -o main.o", "/build");
-	expect_leaves("gcc -I../src -I/usr/include/x -isystem /usr/local/include -DP='\"/run/x\"' -c ../src/main.c",
-		      "");
-	expect_leaves("x86_64-linux-gnu-gcc-12 -Wl,-z,relro -Wl,-rpath -Wl,/run/lib -Wl,-Map=x.map -o x x.o -lm",
-		      "/build");
-	expect_leaves("gcc -ffile-prefix-map=/run/x=. -Wp,-MMD,sub/.x.d -c -o sub/x.o x.c", "/build");
+	expect_leaves("gcc -O2 -Wall -c main.c -o main.o");
+	expect_leaves("gcc -I../src -I/usr/include/x -isystem /usr/local/include -DP='\"/run/x\"' -c ../src/main.c");
+	expect_leaves("x86_64-linux-gnu-gcc-12 -Wl,-z,relro -Wl,-rpath -Wl,/run/lib -Wl,-Map=x.map -o x x.o -lm");
+	expect_leaves("gcc -ffile-prefix-map=/run/x=. -Wp,-MMD,sub/.x.d -c -o sub/x.o x.c");
 	expect_leaves("depbase=`echo sub/x.o | sed 's|[^/]*$|.deps/&|;s|\\.o$||'`;\\\n"
 		      "gcc -DHAVE_CONFIG_H -I. -MT sub/x.o -MD -MP -MF $depbase.Tpo -c -o sub/x.o sub/x.c &&\\\n"
-		      "mv -f $depbase.Tpo $depbase.Po",
-		      "/build");
-	expect_leaves("gcc -c -o x.o `test -f 'x.c' || echo '../src/'`x.c", "");
-	expect_leaves("if gcc -c x.c; then mv -f x.o y.o; else rm -f x.o; exit 1; fi", "/build");
-	expect_leaves("/bin/bash ../libtool  --tag=CC   --mode=compile gcc -g -O2 -MF sub/.deps/x.Tpo -c -o x.lo x.c",
-		      "");
-	expect_leaves("(cd sub && gcc -c x.c); gcc -c y.c 2>&1 >/dev/null", "/build");
-	expect_leaves("gcc -c `cd sub; echo x.c` -o ../x.o", "");
+		      "mv -f $depbase.Tpo $depbase.Po");
+	expect_leaves("gcc -c -o x.o `test -f 'x.c' || echo '../src/'`x.c");
+	expect_leaves("if gcc -c x.c; then mv -f x.o y.o; else rm -f x.o; exit 1; fi");
+	expect_leaves("/bin/bash ../libtool  --tag=CC   --mode=compile gcc -g -O2 -MF sub/.deps/x.Tpo -c -o x.lo x.c");
+	expect_leaves("(cd sub && gcc -c x.c); gcc -c y.c 2>&1 >/dev/null");
+	expect_leaves("gcc -c `cd sub; echo x.c` -o ../x.o");
 	expect_leaves("set -e; echo '  CC  x.o'; trap 'rm -f x.o; trap - HUP; kill -s HUP $$' HUP; gcc -c -o x.o x.c; "
-		      "scripts/basic/fixdep .x.o.d x.o 'gcc -c' > .x.o.cmd; rm -f .x.o.d",
-		      "/build");
-	expect_leaves("gcc -o x x.o -Xlinker -rpath -Xlinker /run/lib /usr/lib/libz.so.1 /usr/lib/libz.a -x c -",
-		      "/build");
-	expect_leaves("gcc -c x.c && cp -t sub x.o && mkdir -p sub && rm -rf --one-file-system y", "/build");
-	expect_leaves("rm -f libx.a; ar cru libx.a x.o; ranlib libx.a", "/build");
+		      "scripts/basic/fixdep .x.o.d x.o 'gcc -c' > .x.o.cmd; rm -f .x.o.d");
+	expect_leaves("gcc -o x x.o -Xlinker -rpath -Xlinker /run/lib /usr/lib/libz.so.1 /usr/lib/libz.a -x c -");
+	expect_leaves("gcc -c x.c && cp -t sub x.o && mkdir -p sub && rm -rf --one-file-system y");
+	expect_leaves("gcc -I/var/include -L/opt/lib x.c -o /var/tmp/x");
+	expect_leaves("rm -f libx.a; ar cru libx.a x.o; ranlib libx.a");
 	(void)snprintf(in_build, sizeof(in_build), "cd %s/build/sub && /usr/bin/cc -MD -MF x.d -o x.o -c %s/src/x.c",
 		       dir, dir);
-	expect_leaves(in_build, "");
+	expect_leaves(in_build);
 }
 
 static void test_stays(void **state)
@@ -149,24 +142,19 @@ static void test_other_ways_out(void **state)
 	expect_stays("objcopy --dump-section=.text=/run/text x.o", "text");
 }
 
-static void test_programs(void **state)
+static void test_outputs(void **state)
 {
-	char gcc[PATH_MAX], ar[PATH_MAX], want[2 * PATH_MAX + 2];
+	char want[2 * PATH_MAX];
 	struct make_rule r;
 
-	assert_true(realpath("/usr/bin/gcc", gcc) && realpath("/usr/bin/ar", ar));
-	look(&r, "/usr/bin/gcc -c x.c && /usr/bin/ar rc x.a x.o && /usr/bin/gcc -c y.c", NULL);
-	(void)snprintf(want, sizeof(want), "%s\n%s\n", gcc, ar);
-	assert_string_equal(r.programs, want);
-	assert_string_equal(r.system, "T\n");
-	look(&r, "/usr/bin/gcc -I/usr/include/a -I/opt/b/include -L/opt/b/lib -L/usr/lib x.c /opt/b/lib/libb.a", NULL);
-	assert_string_equal(r.system, "T\nT/opt/b/include\nL/opt/b/lib\nL\n");
+	look(&r, "gcc -c x.c -o x.o && cd sub && gcc -E x.c >x.i", NULL);
+	(void)snprintf(want, sizeof(want), "%s/build/x.o\n%s/build/sub/x.i\n", dir, dir);
+	assert_string_equal(r.outputs, want);
 }
 
 static void test_environment(void **state)
 {
-	static const char *const here[] = {"LD_PRELOAD=libfakeroot.so", "FAKEROOTKEY=1", "CPATH=/usr/include:/run",
-					   "DEPENDENCIES_OUTPUT=x"};
+	static const char *const here[] = {"LD_PRELOAD=libfakeroot.so", "FAKEROOTKEY=1", "DEPENDENCIES_OUTPUT=x"};
 	struct make_rule r;
 
 	for (size_t i = 0; i < ARRAY_SIZE(here); i++) {
@@ -175,15 +163,12 @@ static void test_environment(void **state)
 	}
 	look(&r, "gcc -c x.c", "CPATH=/usr/include::.");
 	assert_null(r.why);
-	look(&r, "gcc -c x.c", "LD_LIBRARY_PATH=/usr/lib:/run/lib");
-	assert_string_equal(r.what, "LD_LIBRARY_PATH");
 }
 
 static void test_environment_modules(void **state)
 {
 	char *bash[] = {(char[]){"/bin/bash"}, (char[]){"-c"}, (char[]){"gcc -c x.c"}, NULL};
 	char *env[] = {(char[]){"PATH=/usr/bin"}, (char[]){"BASH_ENV=/usr/share/lmod/lmod/init/bash"}, NULL};
-	char paths[4000] = "LD_LIBRARY_PATH=";
 	struct make_rule r;
 
 	look(&r, bash[2], env[1]);
@@ -192,10 +177,6 @@ static void test_environment_modules(void **state)
 	assert_string_equal(r.what, "BASH_ENV");
 	make_rule(&r, bash[0], bash, env);
 	assert_string_equal(r.what, "BASH_ENV");
-	for (int i = 0; i < 40; i++)
-		(void)sprintf(paths + strlen(paths), "/opt/spack/linux-debian12-zen2/gcc-12.2.0/name-%032d/lib:", i);
-	look(&r, bash[2], paths);
-	assert_null(r.why);
 }
 
 int main(void)
@@ -203,7 +184,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_leaves),
 					   cmocka_unit_test(test_stays),
 					   cmocka_unit_test(test_other_ways_out),
-					   cmocka_unit_test(test_programs),
+					   cmocka_unit_test(test_outputs),
 					   cmocka_unit_test(test_environment_modules),
 					   cmocka_unit_test(test_environment)};
 
