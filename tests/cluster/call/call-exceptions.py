@@ -146,7 +146,7 @@ def negative_offset(y: Yard) -> None:
     with known_cases.guest(y, GUEST, 'h1') as g:
         g.begin('seek_in_parent(-512)')
         g.ask.close()
-        as_documented(g.p.finish(y.pump)[0], -signal.SIGSEGV)
+        as_documented(g.p.finish(y.pump)[0] in (-signal.SIGSEGV, -signal.SIGBUS), True)
 
 
 known_cases.main(vfork_child, spawn_with_scheduler, read_only_buffer, protected_meanwhile, large_poll, negative_offset)

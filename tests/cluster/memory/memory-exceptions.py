@@ -138,7 +138,7 @@ def stored_by_second_proc(y: Yard, place: str) -> tuple[int, bytes]:
         os.mkdir(f'{g.dir}/proc')
         subprocess.run(['mount', '-t', 'proc', 'proc', f'{g.dir}/proc'], check=True)
         g.callback(subprocess.run, ['umount', '-l', f'{g.dir}/proc'], check=True)
-        at, _ = g('map_file("f", RW, PRIVATE)')
+        at = g('libc.mmap(None, PAGE, RW, PRIVATE, os.open("f", os.O_RDONLY), 0)')
         go(g, place)
         assert g(f'load({at})') == b'old'
         return g(f'store_by_proc("proc", {at}, b"new"), load({at})')
