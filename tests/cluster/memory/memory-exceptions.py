@@ -40,6 +40,10 @@ def memory(word):
     at = libc.mmap(None, PAGE, RW, PRIVATE | ANON, -1, 0)
     store(at, word)
     return at
+def map_file(name, prot, flags):
+    """(address, descriptor)"""
+    fd = os.open(name, os.O_RDWR if flags == SHARED else os.O_RDONLY)
+    return libc.mmap(None, PAGE, prot, flags, fd, 0), fd
 def send_mapped(name):
     fd = os.memfd_create('sent')
     os.write(fd, b'old'.ljust(PAGE))
