@@ -3,9 +3,11 @@
 #include "threads.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/kcmp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -92,4 +94,24 @@ pid_t thread_process(pid_t tid)
 	char text[24];
 
 	return proc_read_status(tid, "Tgid", text, sizeof(text)) < 0 ? tid : (pid_t)strtol(text, NULL, 10);
+}
+
+int thread_open_flags(pid_t tid)
+{
+	char path[40], text[256];
+	unsigned long args[3];
+	long nr;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", tid);
+	if (file_read_small(path, text, sizeof(text)) <= 0)
+		return -ESRCH;
+	if (strncmp(text, "running", strlen("running")) == 0)
+		return -EAGAIN;
+	if (sscanf(text, "%ld %lx %lx %lx", &nr, &args[0], &args[1], &args[2]) != 4)
+		return -EINVAL;
+#ifdef __NR_open
+	if (nr == __NR_open)
+		return (int)(args[1] & INT_MAX);
+#endif
+	return nr == SYS_openat || nr == SYS_open_by_handle_at ? (int)(args[2] & INT_MAX) : -EINVAL;
 }

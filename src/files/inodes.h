@@ -39,6 +39,7 @@ struct inode {
 	bool directory;
 	bool mount_point; /* submounts.h */
 	bool shared_memory; /* a remote command has created it in /dev/shm, and its processes may map it */
+	bool made_here; /* a process of this node has created it as a named pipe */
 	bool was_open;
 	bool kept; /* the kernel may have content of it, of the times below */
 	uint64_t version, cached_version; /* count changes of those times; of which the kernel's pages are */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../base/threads.h"
 #include "files.h"
 #include "links.h"
 #include "reopen.h"
@@ -102,6 +103,22 @@ static void fail_lookup(fuse_req_t req, const struct inode *parent, const char *
 		(void)fuse_reply_err(req, error);
 }
 
+/* The kernel opens a named pipe without asking FUSE, and connects only this node's processes to it. A remote command
+ * would wait for ever for a partner on its caller's node, so the lookup of such an open() fails instead. */
+static bool opens_callers_pipe(const struct call *c, const struct wire_file_entry *e)
+{
+	const struct inode *i;
+	int flags;
+
+	if (!S_ISFIFO(e->mode) || !c->parent->verbatim)
+		return false;
+	i = inode_find(&c->tree->inodes, c->parent, c->name);
+	if (i && i->made_here && inode_is(i, e))
+		return false;
+	flags = thread_open_flags(fuse_req_ctx(c->req)->pid);
+	return flags >= 0 && !(flags & O_PATH);
+}
+
 static void looked_up(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
@@ -112,6 +129,8 @@ static void looked_up(void *arg, const struct wire_files_answer *a)
 		call_free(c);
 	} else if (S_ISDIR(e.mode) && e.dev != (c->parent->top ? a->value : c->parent->dev)) {
 		submounts_cross(c, &e, a->value);
+	} else if (opens_callers_pipe(c, &e)) {
+		call_fail(c, EREMOTE);
 	} else if (S_ISREG(e.mode)) {
 		reopen_hold(c, &e, give_entry);
 	} else {
@@ -165,6 +184,22 @@ static void forget_many(fuse_req_t req, size_t count, struct fuse_forget_data *a
 	fuse_reply_none(req);
 }
 
+static void made(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+	struct wire_file_entry e;
+	struct inode *i;
+
+	if (!tree_entry(a, &e) || !S_ISFIFO(e.mode)) {
+		reply_entry(c, a);
+		return;
+	}
+	i = inode_look(&c->tree->inodes, c->parent, c->name, &e);
+	if (i)
+		i->made_here = true;
+	names_give(c, i, &e);
+}
+
 static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev, const char *link)
 {
 	struct wire_files_ask m = {.what = FILES_MAKE, .mode = mode, .at = rdev};
@@ -177,7 +212,7 @@ static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mod
 	tree_changed_name(c->tree);
 	tree_apply_umask(req, &m);
 	m.other = wire_str(link_stored_target(c->parent, c->tree->dir, link));
-	ask_in_directory(c, &m, reply_entry);
+	ask_in_directory(c, &m, made);
 }
 
 static void make_node(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)

@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/threads.h"
 #include "base/file.h"
 #include "base/leases.h"
 #include "base/log.h"
@@ -203,29 +204,13 @@ static void end_leases_by_force(struct inode inode)
 
 enum verdict { PASSES, WAITS, NOT_ASLEEP, UNKNOWN };
 
-/* Events have no flags, but the kernel shows the arguments of a sleeping thread's call. Those of openat2() and io_uring
- * lie in the opener's memory, where a page could keep us waiting. */
+/* Events have no flags, but the kernel shows the arguments of a sleeping thread's call. */
 static enum verdict judge_by_flags(pid_t tid)
 {
-	char path[40], text[256];
-	unsigned long args[3], flags;
-	long nr;
+	int flags = thread_open_flags(tid);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", tid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
-		return UNKNOWN;
-	if (strncmp(text, "running", strlen("running")) == 0)
-		return NOT_ASLEEP;
-	if (sscanf(text, "%ld %lx %lx %lx", &nr, &args[0], &args[1], &args[2]) != 4)
-		return UNKNOWN;
-	if (nr == SYS_openat || nr == SYS_open_by_handle_at)
-		flags = args[2];
-#ifdef __NR_open
-	else if (nr == __NR_open)
-		flags = args[1];
-#endif
-	else
-		return UNKNOWN;
+	if (flags < 0)
+		return flags == -EAGAIN ? NOT_ASLEEP : UNKNOWN;
 	return flags & ((flags & O_ACCMODE) == O_RDONLY ? O_TRUNC : O_NONBLOCK) ? WAITS : PASSES;
 }
 

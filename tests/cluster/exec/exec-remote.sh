@@ -465,6 +465,9 @@ is "semaphores in the caller's /dev/shm" 3 "$(g godwit exec --from n2 "$python" 
 is "a named node keeps its own" n2 "$(x cat "$PWD/apart/file")"
 is "no privilege is to be had" "0000000000000000 1" "$(g godwit exec --from n2 sed -n 's/^\(CapPrm\|NoNewPrivs\):.//p' /proc/self/status | xargs)"
 says "a named pipe stays here" 125 "meet is a named pipe of this node" g godwit exec --from n2 sh -c 'cat <meet'
+on n1 mkfifo -m 666 "$PWD/apart/tube"
+says "one that it finds by itself cannot be opened" 1 "Object is remote" g godwit exec --from n2 sh -c 'cat apart/tub?'
+is "one that it makes works" hello "$(g godwit exec --from n2 sh -c 'p=/dev/shm/own$$; mkfifo $p && { echo hello >$p & cat $p; rm $p; }' 2>&1)"
 echo 'cat <&5' >reads5
 says "so does a pipe that a script reads" 125 "descriptor 5 of the command is a pipe" g bash -c 'exec 5< <(echo x); godwit exec --from n2 sh reads5; exit'
 says "a privileged program" 125 "su is a privileged program" g godwit exec --from n2 su --version
