@@ -29,7 +29,7 @@ static const struct {
 } refused[] = {
     {ALL, 999},
     {ALL, SYS_clone3},
-    {ALL, SYS_mount},
+    {ALL & ~(1U << OWN_FILES), SYS_mount},
     {ALL, SYS_unshare, -1},
     {ALL, SYS_setns, -1},
     {ALL, SYS_chroot},
