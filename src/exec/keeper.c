@@ -529,7 +529,7 @@ static int enter_view(struct life *k, const struct view *request, struct err *e)
 
 	*v = *request;
 	v->node[sizeof(v->node) - 1] = v->run[sizeof(v->run) - 1] = '\0';
-	v->top[sizeof(v->top) - 1] = v->own[sizeof(v->own) - 1] = '\0';
+	v->top[sizeof(v->top) - 1] = '\0';
 	(void)strcpy(k->run, v->run);
 	if (!view_is_wanted(v))
 		return 0;

@@ -42,8 +42,7 @@ struct bind {
 struct plan {
 	char root[PATH_MAX]; /* the caller's root in /mfs */
 	char tree[PATH_MAX]; /* /mfs itself */
-	const char *own[BINDS_MAX]; /* the directories that stay this node's */
-	char own_text[VIEW_OWN_MAX + 1];
+	const char *own[ARRAY_SIZE(machine_dirs) + 2]; /* the directories that stay this node's */
 	size_t n_own;
 	bool new_root;
 	struct bind binds[BINDS_MAX]; /* parents first */
@@ -89,18 +88,10 @@ static int add_bind(struct plan *p, const char *path, bool remote)
 
 static void list_own(struct plan *p, const struct view *v)
 {
-	char *rest = strcpy(p->own_text, v->own);
-
 	for (size_t i = 0; i < ARRAY_SIZE(machine_dirs); i++)
 		p->own[p->n_own++] = machine_dirs[i];
 	p->own[p->n_own++] = v->run;
 	p->own[p->n_own++] = p->tree;
-	while (rest && p->n_own < BINDS_MAX) {
-		const char *dir = strsep(&rest, "\n");
-
-		if (*dir == '/')
-			p->own[p->n_own++] = dir;
-	}
 }
 
 static bool is_own(const struct plan *p, const char *path)
@@ -151,7 +142,7 @@ static int plan_binds(struct plan *p, const struct mounts *theirs, const struct 
 	for (size_t i = 0; i < ours->n; i++)
 		points[n++] = ours->list[i].point;
 	qsort(points, n, sizeof(*points), compare_paths);
-	p->new_root = !is_own(p, "/") && !mounts_agree(theirs, ours, "/", one_kernel);
+	p->new_root = !mounts_agree(theirs, ours, "/", one_kernel);
 	for (size_t i = 0; i < n && r == 0; i++) {
 		bool remote = !is_own(p, points[i]) && !mounts_agree(theirs, ours, points[i], one_kernel);
 

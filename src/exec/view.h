@@ -15,15 +15,12 @@
 #include "../base/err.h"
 #include "place.h"
 
-constexpr size_t VIEW_OWN_MAX = 8192;
-
 struct view {
 	char node[65]; /* the caller's */
 	char run[108]; /* the directory of this node's daemon */
 	uint64_t digest; /* view_digest() of the caller, whose whole tree is wanted; or 0 */
 	uint64_t root_ns; /* its view_root_time() */
 	char top[PATH_MAX + 1]; /* without a digest: the only directory that is wanted, or "" */
-	char own[VIEW_OWN_MAX + 1]; /* further directories that stay this node's, one per line */
 };
 
 static inline bool view_is_wanted(const struct view *v)

@@ -252,8 +252,7 @@ static int describe(struct exec_session *s, struct err *e)
 				    .abrupt = s->abrupt,
 				    .view = s->view ? view_digest() : 0,
 				    .root_ns = s->view ? view_root_time() : 0,
-				    .top = wire_str(s->far ? s->far : ""),
-				    .own = wire_str(s->own ? s->own : "")};
+				    .top = wire_str(s->far ? s->far : "")};
 	struct winsize w;
 	int r;
 

@@ -51,7 +51,6 @@ struct exec_session {
 	bool owns_output; /* nothing else of this process will write to descriptor 1 */
 	struct given given; /* what it is to have open besides */
 	bool view; /* it is to see this node's whole tree: exec/view.h */
-	const char *own; /* then NULL, or directories that stay the other node's, one per line */
 	const char *far; /* else NULL, or the only directory that it is to have from here */
 	bool abrupt; /* see EXEC_START */
 	uint32_t most; /* see EXEC_START */
