@@ -42,7 +42,7 @@ struct output {
 	dev_t dev;
 	enum { OUTPUT_PIPE, OUTPUT_TCP, OUTPUT_UNIX } kind;
 	ino_t read_ino; /* This is the inode that a reader holds; 0 if it is not known. */
-	bool shared; /* A process that survives holds the same socket. */
+	bool shared; /* A process that survives holds the same socket, or writes the same pipe. */
 };
 
 struct victims {
@@ -159,7 +159,16 @@ static bool have_same_user(pid_t a, pid_t b)
 
 /* ---- which readers are killed ---------------------------------------------------------------------------------- */
 
-/* A server has a further socket, the master side of a terminal, or several pipes that it has opened for itself. */
+/* A shell hands the pipe of <(...) to a command by a descriptor that outlasts execve(). */
+static bool was_handed(const struct process *p, const struct open_file *input)
+{
+	for (const struct open_file *f = p->files; f < p->files + p->n; f++)
+		if (f->ino == input->ino && !(f->flags & O_CLOEXEC))
+			return true;
+	return false;
+}
+
+/* A server has a further socket, the master side of a terminal, or only pipes that it has opened for itself. */
 static bool serves_others(const struct process *p, const struct open_file *input)
 {
 	int pipes = 0;
@@ -173,7 +182,7 @@ static bool serves_others(const struct process *p, const struct open_file *input
 			return true;
 		pipes += S_ISFIFO(x.stx_mode) && (f->flags & (O_ACCMODE | O_CLOEXEC)) == (O_RDONLY | O_CLOEXEC);
 	}
-	return pipes >= PIPES_OF_SERVER;
+	return pipes >= PIPES_OF_SERVER && !was_handed(p, input);
 }
 
 /* Each worker of a pool has copies of the pipes by which its parent hears from the older workers. */
@@ -271,10 +280,13 @@ static void reset_at_close(pid_t writer, const struct output *o)
 	(void)setsockopt(copy, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
 }
 
-/* A socket that lives on in another process, and that nobody has handed to the victim on purpose, is that process's. */
+/* An output that lives on in another process is that process's, if it is only the victim's standard error, or a socket
+ * that nobody has handed to the victim on purpose. */
 static bool is_of_survivor(const struct output *o)
 {
-	return o->shared && (o->file.flags & O_CLOEXEC);
+	bool is_private_socket = o->kind != OUTPUT_PIPE && (o->file.flags & O_CLOEXEC);
+
+	return o->shared && (o->file.fd == STDERR_FILENO || is_private_socket);
 }
 
 static void judge_reader(struct victims *all, pid_t pid, const struct process *writer, const struct output *v, size_t n)
@@ -293,7 +305,7 @@ static void judge_reader(struct victims *all, pid_t pid, const struct process *w
 	}
 }
 
-/* Searches all processes. Returns how many may read one of the outputs, and notes which sockets are shared. Godwit's
+/* Searches all processes. Returns how many may read one of the outputs, and notes which outputs are shared. Godwit's
  * helpers do not count, as they only keep copies of their guests' descriptors. */
 static size_t find_holders(const struct victims *all, struct output *v, size_t n, pid_t **ret)
 {
@@ -306,7 +318,7 @@ static size_t find_holders(const struct victims *all, struct output *v, size_t n
 		_cleanup_(process_release) struct process p = counts ? process_read(pid) : (struct process){};
 
 		for (struct output *o = v; o < v + n && strcmp(p.st.comm, "godwit-shepherd") != 0; o++) {
-			o->shared |= o->kind != OUTPUT_PIPE && holds_output(&p, o);
+			o->shared |= holds_output(&p, o);
 			reads |= o->read_ino && find_file(&p, o->dev, o->read_ino, O_WRONLY);
 		}
 		if (reads)
@@ -315,8 +327,8 @@ static size_t find_holders(const struct victims *all, struct output *v, size_t n
 	return found;
 }
 
-/* Adds the readers of one of the process's descriptors, or of all if `only` is -1, and prepares its sockets. */
-static void add_readers(struct victims *all, pid_t pid, int only)
+/* Adds the readers of the process's descriptors, and prepares its sockets. */
+static void add_readers(struct victims *all, pid_t pid)
 {
 	_cleanup_(process_release) struct process writer = process_read(pid);
 	_cleanup_free_ struct output *v = nullptr;
@@ -326,8 +338,7 @@ static void add_readers(struct victims *all, pid_t pid, int only)
 	for (const struct open_file *f = writer.files; f < writer.files + writer.n; f++) {
 		struct output o;
 
-		if ((only < 0 || f->fd == only) && describe_output(&writer, f, &o) &&
-		    !belongs_to_ancestor(writer.st, &o))
+		if (describe_output(&writer, f, &o) && !belongs_to_ancestor(writer.st, &o))
 			APPEND(v, n, &o);
 	}
 	readers_n = find_holders(all, v, n, &readers);
@@ -351,15 +362,14 @@ static void victims_release(struct victims *all)
 	free(all->pids);
 }
 
-static void tell_supervisor(pid_t lost)
+pid_t readers_find_supervisor(pid_t pid)
 {
-	struct proc_stat st = {.ppid = lost};
-	bool found = false;
+	struct proc_stat st = {.ppid = pid};
 
-	while (!found && to_parent(&st))
-		found = st.pid != lost && is_supervisor(&st);
-	if (found)
-		(void)sigqueue(st.pid, LOSS_SIGNAL, (union sigval){});
+	while (to_parent(&st))
+		if (st.pid != pid && is_supervisor(&st))
+			return st.pid;
+	return 0;
 }
 
 size_t readers_kill_with(const pid_t *lost, size_t n)
@@ -367,12 +377,15 @@ size_t readers_kill_with(const pid_t *lost, size_t n)
 	_cleanup_(victims_release) struct victims all = {};
 
 	for (size_t i = 0; i < n; i++) {
+		pid_t supervisor = readers_find_supervisor(lost[i]);
+
 		assert(lost[i] > 0);
-		tell_supervisor(lost[i]);
+		if (supervisor)
+			(void)sigqueue(supervisor, LOSS_SIGNAL, (union sigval){});
 		APPEND(all.pids, all.n, &lost[i]);
 	}
 	for (size_t i = 0; i < all.n; i++)
-		add_readers(&all, all.pids[i], -1);
+		add_readers(&all, all.pids[i]);
 	/* A reader dies before its writer, so it never sees the end of its input. */
 	for (size_t i = all.n; i-- > n;)
 		(void)kill(all.pids[i], SIGKILL);
@@ -380,12 +393,4 @@ size_t readers_kill_with(const pid_t *lost, size_t n)
 		if (lost[i] != getpid())
 			(void)kill(lost[i], SIGKILL);
 	return all.n > n ? all.n - n : 0;
-}
-
-bool readers_depend_on(int fd)
-{
-	_cleanup_(victims_release) struct victims all = {};
-
-	add_readers(&all, getpid(), fd);
-	return all.n;
 }

@@ -18,7 +18,6 @@ constexpr int LOSS_SIGNAL = SIGURG;
 /* Kills these processes, their readers, and the readers of those. The caller may name itself; it is not killed, and
  * must exit next. Returns the number of readers that were killed. */
 size_t readers_kill_with(const pid_t *lost, size_t n);
-/* Returns true if readers_kill_with() would kill a reader of the caller's pipe. */
-bool readers_depend_on(int fd);
+pid_t readers_find_supervisor(pid_t pid); /* Returns the nearest one above that process, or 0. */
 
 #endif

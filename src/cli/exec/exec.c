@@ -23,6 +23,7 @@
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "remote.h"
+#include "base/readers.h"
 #include "exec/anywhere.h"
 #include "exec/exec.h"
 #include "exec/far.h"
@@ -476,6 +477,7 @@ int verb_exec(struct cli *cx)
 		return no_command(s.node, cx->argv[0], &e);
 	case EXEC_LOST:
 		(void)cli_fail(&e);
+		(void)readers_kill_with(&(pid_t){getpid()}, 1);
 		return CLI_SELF;
 	case EXEC_RETRY:
 	case EXEC_BUSY:

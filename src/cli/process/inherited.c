@@ -19,7 +19,6 @@
 #include <sys/sysmacros.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include "base/readers.h"
 #include "cut_output.h"
 #include "writers.h"
 
@@ -328,13 +327,23 @@ static const char *judge_output(struct descriptor *d)
 	return NULL;
 }
 
-/* Returns why the output of a second try would be wrong, or NULL. A reader outside of the job only keeps a log. */
+static bool is_journal(int fd)
+{
+	struct sockaddr_un peer = {};
+
+	return getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof(peer) - 1}) == 0 &&
+	       peer.sun_family == AF_UNIX && strstr(peer.sun_path, "/systemd/journal");
+}
+
+/* Returns why the output of a second try would be wrong, or NULL. */
 static const char *output_obstacle(struct descriptor *d)
 {
 	if (d->writer == d)
 		return judge_output(d);
-	if (is_output_pipe(d) && d->use != USE_NONE && readers_depend_on(d->fd))
+	if (is_output_pipe(d) && d->use != USE_NONE)
 		return d->use == USE_SEEN ? "has been written to" : "may have been written to";
+	if (d->kind == KIND_SOCKET && d->fd == STDOUT_FILENO && !d->may_repeat && !is_journal(d->fd))
+		return "may have been written to";
 	return NULL;
 }
 

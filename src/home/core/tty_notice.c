@@ -2,7 +2,7 @@
 /*
  * A line for who looks at the process's terminal.
  * Promise: it takes a second at most, also where the terminal is stopped; what is in it sends no control sequence. Must
- * not: write to anything but a terminal, as a file or a pipe belongs to the program alone.
+ * not: write to a file or a pipe, which belongs to the program alone, unless the process is lost.
  */
 #include "tty_notice.h"
 #include "timed_write.h"
@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/readers.h"
 
 #define ANCESTORS_MAX 16
 
@@ -49,24 +50,46 @@ static int find_terminal(pid_t pid)
 	return -1;
 }
 
-void tty_notice_owner(pid_t pid, const char *fmt, ...)
+[[gnu::format(printf, 3, 0)]] static void write_line(int fd, bool is_terminal, const char *fmt, va_list ap)
 {
-	_cleanup_close_ int fd = find_terminal(pid);
 	struct pollfd room = {.fd = fd, .events = POLLOUT};
-	char text[600] = "\r\ngodwit: ";
-	size_t n = strlen(text), begin = n;
-	va_list ap;
+	char text[600];
+	size_t n = (size_t)sprintf(text, "%sgodwit: ", is_terminal ? "\r\n" : ""), begin = n;
 
-	if (fd < 0 || poll(&room, 1, 0) != 1 || !(room.revents & POLLOUT))
+	if (fd < 0 || poll(&room, 1, 0) != 1 || room.revents != POLLOUT)
 		return;
-	va_start(ap, fmt);
 	(void)vsnprintf(text + n, sizeof(text) - n - 2, fmt, ap);
-	va_end(ap);
 	for (n = strlen(text); begin < n; begin++)
 		if ((unsigned char)text[begin] < ' ' || (unsigned char)text[begin] >= 0x7f)
 			text[begin] = '?';
-	memcpy(text + n, "\r\n", sizeof("\r\n"));
-	(void)timed_write(fd, text, n + 2, NSEC_PER_SEC);
+	n += (size_t)sprintf(text + n, "%s", is_terminal ? "\r\n" : "\n");
+	(void)timed_write(fd, text, n, NSEC_PER_SEC);
+}
+
+void tty_notice_owner(pid_t pid, const char *fmt, ...)
+{
+	_cleanup_close_ int fd = find_terminal(pid);
+	va_list ap;
+
+	va_start(ap, fmt);
+	write_line(fd, true, fmt, ap);
+	va_end(ap);
+}
+
+/* Without a terminal, the line goes to standard error, as a script may drop the process's status. A supervisor reports
+ * there by itself, and would take the line for the command's output. */
+[[gnu::format(printf, 2, 3)]] static void write_loss(pid_t pid, const char *fmt, ...)
+{
+	_cleanup_close_ int fd = find_terminal(pid);
+	mode_t type = proc_fd_type(pid, STDERR_FILENO);
+	bool is_terminal = fd >= 0, is_log = type == S_IFREG || type == S_IFIFO;
+	va_list ap;
+
+	if (!is_terminal && is_log && !readers_find_supervisor(pid))
+		fd = proc_copy_fd(pid, STDERR_FILENO);
+	va_start(ap, fmt);
+	write_line(fd, is_terminal, fmt, ap);
+	va_end(ap);
 }
 
 void tty_notice_lost(const struct shepherd *s, const char *why)
@@ -76,9 +99,8 @@ void tty_notice_lost(const struct shepherd *s, const char *why)
 	/* `godwit run --retry` tells it by itself. */
 	if (proc_read_stat(s->pid, &st) == 0 && proc_read_stat(st.ppid, &parent) == 0 && !strcmp(parent.comm, "godwit"))
 		return;
-	tty_notice_owner(s->pid,
-			 "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
-			 s->facts.comm, s->pid, s->host, why);
+	write_loss(s->pid, "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
+		   s->facts.comm, s->pid, s->host, why);
 }
 
 void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t patience_ns)
