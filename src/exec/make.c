@@ -64,6 +64,7 @@ int make_receive(int fd, struct make_note *m)
 	m->node[sizeof(m->node) - 1] = '\0';
 	m->why[sizeof(m->why) - 1] = '\0';
 	m->what[sizeof(m->what) - 1] = '\0';
+	m->text[sizeof(m->text) - 1] = '\0'; /* The last byte may have been padding. */
 	return 1;
 }
 
