@@ -16,11 +16,12 @@ TOP, BUILT = sys.argv[1:]
 ENTERING = 'capget memfd_create prctl seccomp'
 # Name in own_calls.def: the program, its objects besides its own, and the calls that it makes only before its filter, or never.
 PROGRAMS = {
-    'DAEMON': ('godwitd', 'node/libnode.a.p/*.o', 'fchown lchown sched_getattr sched_setattr setresgid setresuid umask'),
+    'DAEMON': ('godwitd', 'node/libnode.a.p/*.o', 'fchown lchown quotactl_fd sched_getattr sched_setattr setresgid setresuid sync_file_range umask'),
     'KEYS': ('godwit-keys', 'keys/libkeys.a.p/requests*.o', 'getsid sched_getattr sched_setattr'),
-    'COURIER': ('godwit-courier', '', 'access connect dup3 eventfd2 ioctl socket socketpair'),  # its links look for no new connection
+    'COURIER': ('godwit-courier', '', 'access connect dup3 eventfd2 ioctl socket socketpair '  # its links look for no new connection,
+                                      'fstatfs open quotactl_fd readlink sync_file_range'),  # and lead into no file
     'METRICS': ('godwit-metrics', '', ''),
-    'FILES': ('godwit-files', '', 'execve mount sched_getattr sched_setattr setreuid setuid'),
+    'FILES': ('godwit-files', '', 'execve quotactl_fd sched_getattr sched_setattr setreuid setuid sync_file_range'),
     'SHEPHERD': ('godwit-shepherd', '', 'clone3 fanotify_init setgroups setresgid setresuid'),
     'AGENT': ('godwit-agent', '', 'chdir clone3 fsconfig fsmount fsopen futex_wake mkdir mount pivot_root rmdir setgroups setns setresgid setresuid '
                                   'umount2 unshare userfaultfd'),
