@@ -120,15 +120,17 @@ bool command_finish(struct command *c)
 				   .user_us = c->usage.user_us,
 				   .system_us = c->usage.system_us,
 				   .max_rss_kb = c->usage.max_rss_kb};
+	bool is_read;
 
 	if (!c->ended)
 		return false;
-	m.more = (uint8_t)what_is_left(c);
+	is_read = streams_input_is_held(c); /* by a process that it has left behind */
+	m.more = (uint8_t)(what_is_left(c) ?: is_read ? EXEC_MORE_OTHERS : EXEC_MORE_NONE);
 	if (c->told ? m.more >= c->told_more : m.more == EXEC_MORE_OWN && !is_held_up(c))
 		return false;
 	if (x->client && m.more == EXEC_MORE_OWN) /* one that does not know `more` must not call that a success */
 		m.status = c->interrupted;
-	m.used = streams_end_input(c);
+	m.used = is_read ? c->in.used : streams_end_input(c);
 	if (c->placed)
 		m.used = c->place;
 	c->told = true;

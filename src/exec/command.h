@@ -79,6 +79,8 @@ uint64_t
 streams_end_input(struct command *c); /* how many bytes of it were read; a terminal's unread keys are sent back */
 void streams_want_input(struct command *c); /* before it has begun */
 void streams_check_input(struct command *c); /* its end is told if nobody can read it */
+bool streams_input_is_held(
+    struct command *c); /* Returns true if a process can still read a pipe that has more to come. */
 void streams_until_quiet(struct command *c); /* it has ended, or written since: waits for the end of its terminal */
 
 #endif

@@ -359,6 +359,15 @@ void streams_check_input(struct command *c)
 		inlet_lost(c);
 }
 
+bool streams_input_is_held(struct command *c)
+{
+	if (!c->in.counted || c->in.fd < 0)
+		return false;
+	count_input(c);
+	streams_check_input(c);
+	return c->in.fd >= 0;
+}
+
 static void inlet_event(void *arg, int fd, uint32_t events)
 {
 	struct command *c = arg;
@@ -369,7 +378,8 @@ static void inlet_event(void *arg, int fd, uint32_t events)
 		inlet_lost(c);
 	else
 		inlet_push(c);
-	executor_flush(c->executor);
+	if (!command_finish(c))
+		executor_flush(c->executor);
 }
 
 int command_data(struct executor *x, const struct wire_exec_data *m)
@@ -395,9 +405,9 @@ int command_eof(struct executor *x, const struct wire_exec_eof *m)
 	if (m->fd == 0) {
 		c->in.ended = true;
 		inlet_push(c);
-		return 0;
+	} else {
+		outlet_close(&c->out[m->fd - 1]);
 	}
-	outlet_close(&c->out[m->fd - 1]);
 	(void)command_finish(c);
 	return 0;
 }

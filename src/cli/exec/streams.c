@@ -339,7 +339,7 @@ static int on_data(struct carrying *c, const struct wire_exec_data *m)
 /* So much more may be sent, or was read: exec/descriptors.h. Nothing, before the command has begun, asks for it. */
 static void on_window(struct carrying *c, const struct wire_exec_window *m, struct err *e)
 {
-	if (m->fd != 0)
+	if (m->fd != 0 || (c->ended && !c->in.open))
 		return;
 	want_input(c);
 	if (input_used(&c->in, m->bytes, e) < 0)
@@ -378,7 +378,7 @@ static void ended(struct carrying *c, const struct wire_exec_exit *m)
 	}
 	c->ended = true;
 	c->unsent = m->more == EXEC_MORE_OWN;
-	c->in.open = false;
+	c->in.open &= m->more && c->in.events >= 0; /* A process that it has left behind may read on in a pipe. */
 	c->result = EXEC_DONE;
 	if (!m->more)
 		over(c, EXEC_DONE);
@@ -544,7 +544,7 @@ static void pass_on_end(struct carrying *c)
 	let_go(1);
 }
 
-/* The command has ended, but processes that it has started still hold its outputs. Here they would outlive it, and
+/* The command has ended, but processes that it has started still hold its streams. Here they would outlive it, and
  * their output would come when it comes; so a process of ours does as well. It also waits for a slow reader. */
 static void leave_behind(struct carrying *c, struct err *e)
 {
@@ -555,11 +555,11 @@ static void leave_behind(struct carrying *c, struct err *e)
 	if (pid > 0)
 		return;
 	c->s->interrupted = 0;
-	if (pid == 0) {
+	if (pid == 0)
 		c->s->tty = 0;
-		let_go(0);
-	}
 	while (!c->over || has_output(c)) {
+		if (pid == 0 && !c->in.open)
+			let_go(0);
 		for (int i = 1; i < 3 && pid == 0; i++)
 			if (is_drained(&c->out[i]))
 				let_go(i);
