@@ -552,6 +552,7 @@ static void process(void)
 	CALL(ioprio_set, 1, 0, 2 << 13 | 4);
 	CALL(ioprio_get, 1, 0);
 	CALL(sched_getparam, 0, set);
+	CALL(sched_setparam, 0, set);
 	CALL(sched_getscheduler, 0);
 	CALL(sched_get_priority_max, SCHED_FIFO);
 	CALL(sched_get_priority_min, SCHED_FIFO);

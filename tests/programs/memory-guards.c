@@ -75,6 +75,7 @@ static void round_(void)
 		must(munmap(p, (pages + 1) * 4096) == 0);
 	}
 	must(fd >= 0 && ftruncate(fd, 16384) == 0);
+	fd = read_only(fd);
 	by_advice(-1, 16384);
 	by_advice(fd, 16384);
 	by_advice(-1, 8 << 20);

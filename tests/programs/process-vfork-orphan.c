@@ -44,6 +44,7 @@ static void round_(void)
 	must(fd >= 0 && ftruncate(fd, (off_t)PAGES * PAGE) == 0 && pipe(p) == 0);
 	for (unsigned char i = 0; i < PAGES; i++)
 		must(pwrite(fd, &i, 1, (off_t)i * PAGE) == 1);
+	fd = read_only(fd);
 	must(prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
 	pid = promise_fork();
 	if (pid == 0)

@@ -62,6 +62,7 @@ static void round_(void)
 	file = open("pages", O_RDWR | O_CREAT | O_TRUNC, 0600);
 	for (char i = 0; i < PAGES; i++)
 		must(pwrite(file, &i, 1, i * APART) == 1);
+	file = read_only(file);
 	must(prctl(PR_SET_CHILD_SUBREAPER, 1) == 0);
 	pid = promise_fork();
 	if (pid == 0)

@@ -50,6 +50,7 @@ static void file(void)
 		memset(page, 'a' + i % 26, sizeof(page));
 		must(write(fd, page, sizeof(page)) == PAGE);
 	}
+	fd = read_only(fd);
 	m = mmap(NULL, 66 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	must(m != MAP_FAILED);
 	for (int i = 0; i < 64; i += 3)
