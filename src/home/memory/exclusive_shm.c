@@ -19,6 +19,7 @@
  */
 #include "exclusive_shm.h"
 #include "home/core/deputy.h"
+#include "home/core/end.h"
 #include "home/loan/loans.h"
 #include "home/step.h"
 
@@ -414,6 +415,17 @@ bool exclusive_shm_is_written(const struct deputy *d)
 	return stat(path, &st) == 0 && exclusive_shm_has_file(d->s, &st);
 }
 
+/* Stores beyond the end of a file that somebody has truncated are gone anyway. Any other store that fails would have
+ * raised SIGBUS at home, so the process must end before anybody hears from it. */
+static bool file_reaches(const struct shepherd *s, const struct image_vma *v, uint64_t end)
+{
+	char path[MAPS_LINK_SIZE];
+	struct stat st;
+
+	maps_link(path, s->pid, v);
+	return stat(path, &st) < 0 || v->offset + (end - v->start) < (uint64_t)st.st_size + IMAGE_PAGE;
+}
+
 int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_file_mapped m;
@@ -428,8 +440,11 @@ int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n)
 		if (!v || !(v->flags & VMA_FILED) || (run.addr & (IMAGE_PAGE - 1)) ||
 		    run.pages > ALONE_FILED_MAX / IMAGE_PAGE || bytes > v->end - run.addr || bytes > m.content.len - at)
 			return -EPROTO;
-		/* It fails where somebody has cut off the file, and the process would get a SIGBUS. */
-		(void)!tracee_write(main_tracee(s), run.addr, m.content.data + at, bytes);
+		if (tracee_write(main_tracee(s), run.addr, m.content.data + at, bytes) < 0 &&
+		    s->state != SHEPHERD_ENDS && file_reaches(s, v, run.addr + bytes))
+			deputy_lost_for(
+			    s, REASON_NO_DISK,
+			    "home's disk is full or has failed, so its stores to a mapped file cannot be written");
 		at += bytes;
 	}
 	s->alone->has_last_stores |= r == 0 && m.last;

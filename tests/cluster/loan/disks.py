@@ -123,6 +123,21 @@ def assert_all_there(g, fd, taken):
     assert size == taken, f'writes took {taken} bytes, and the file has {size}'
 
 
+def hole_on_full_disk(y):
+    """At home the store raises SIGBUS. Nobody may hear that it has succeeded."""
+    with disk('ext4', 16 * MIB) as place, guest(y, 'home') as g:
+        put(f'{place}/f', b'')
+        os.truncate(f'{place}/f', 4 * PAGE)
+        at = g(f'mapped("{place}/f", 4, "written")')
+        g.move('h1')
+        with open(f'{place}/ballast', 'wb') as f, contextlib.suppress(OSError):
+            for end in range(0, 16 * MIB, PAGE):
+                os.posix_fallocate(f.fileno(), end, PAGE)
+        g.begin(f'ctypes.memset({at}, 1, {4 * PAGE}) and "stored"')
+        code, said = g.p.finish(y.pump)
+        assert code in (-signal.SIGKILL, -signal.SIGBUS) and b'stored' not in said, (code, said)
+
+
 def fills_up(kind, y):
     """The host answers writes. Then somebody else takes most of the room: no write that succeeds is lost."""
     with disk(kind) as place, guest(y) as g:
@@ -613,6 +628,7 @@ def put_usr_on_btrfs():
 
 # name: (file system, function)
 CASES = {
+    'hole-on-full-disk': ('ext4', hole_on_full_disk),
     **{f'{kind}-fills-up': (kind, functools.partial(fills_up, kind)) for kind in MAKE},
     **{f'{kind}-fills-at-once': (kind, functools.partial(fills_at_once, kind)) for kind in MAKE},
     'small-files-only': ('ext4', small_files_only),
