@@ -69,7 +69,7 @@ has "output and errors apart" "out" "$(c sh -c 'echo out; echo err >&2' 2>/dev/n
 	is "errors that cannot be written end nothing" "done" "$(c sh -c 'seq 300000 >&2 && echo done' 2>/dev/full)"
 	mkfifo -m 666 "$work/shared/answer"
 	is "the reader sees an output end" yes "$(on n1 sh -c '{ "$@" | { cat; echo yes 1<>"$0"; }; } 2>&1' "$work/shared/answer" "$bin/godwit-client" --config "$key" \
-		--dir "$work/shared" bash -c 'exec 3<>answer >&-; read -r -t 20 x <&3; echo $x >&2' </dev/null)"
+		--node n2 --dir "$work/shared" bash -c 'exec 3<>answer >&-; read -r -t 20 x <&3; echo $x >&2' </dev/null)"
 	rm "$work/shared/answer"
 }
 # shellcheck disable=SC2016 # expanded there
