@@ -372,6 +372,8 @@ int executor_keeper(struct executor *x, const struct keeper_start *s, struct kee
 
 void executor_release(struct executor *x, struct keeper *k, bool alone)
 {
+	if (alone && k->has_whole_tree && x->next.pid && !x->next.has_whole_tree)
+		keeper_close(&x->next);
 	if (!alone || x->next.pid || x->client) {
 		keeper_close(k);
 	} else if (keeper_again(&x->maker, k) == 0) {

@@ -561,6 +561,8 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 		drop_capabilities();
 		if (r < 0)
 			fail(k, EXEC_ERROR_PLACE, &e);
+	} else if (k->far >= 0) {
+		view_renew(k->far);
 	}
 	k->served = true;
 	k->relay = s->relay;

@@ -97,6 +97,7 @@ struct keeper {
 	int memory; /* of the room */
 	size_t used; /* bytes of it */
 	uint64_t view; /* keeper_view_key() of its commands; 0: it has had none */
+	bool has_whole_tree; /* That view takes dozens of round trips to make. */
 	struct keeper_room *room;
 };
 

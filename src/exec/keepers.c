@@ -208,6 +208,7 @@ int keeper_begin(struct keeper *k, const struct keeper_start *s)
 	if (!its->argv || !its->env || (s->tty && !its->tty) || (s->given && !its->given))
 		r = -E2BIG;
 	k->view = keeper_view_key(s);
+	k->has_whole_tree = s->view.digest;
 	k->used = sizeof(*k->room) + used;
 	if (r == 0)
 		r = send(k->fd, "", 1, MSG_NOSIGNAL) == 1 ? 0 : -EPIPE;

@@ -399,6 +399,11 @@ int view_enter(const struct view *v, struct err *e)
 	return r < 0 ? r : take_fd(&root);
 }
 
+void view_renew(int root)
+{
+	(void)!faccessat(root, ".", F_OK, 0);
+}
+
 int view_change_directory(const struct place *want, const char *node, struct err *e)
 {
 	char now[PATH_MAX];

@@ -37,6 +37,10 @@ uint64_t view_root_time();
  * (reason DIRECTORY), after which the process should exit. */
 int view_enter(const struct view *v, struct err *e) _must_check_;
 
+/* Makes the next command see all changes to the caller's system files so far (files/recall.h), as view_enter() does
+ * for the first one. root is what that has returned. */
+void view_renew(int root);
+
 /* In a view, changes to the caller's working directory. Returns 0, or -errno with e (reason DIRECTORY). */
 int view_change_directory(const struct place *want, const char *node, struct err *e) _must_check_;
 

@@ -184,14 +184,15 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 	struct wire_files_ask m = {.what = FILES_LOOK};
 	struct inode *i = tree_inode(ino);
 	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : NULL; // NOLINT(performance-no-int-to-ptr)
+	const struct wire_file_entry *copied = i ? deferred_entry(i, fuse_req_ctx(req)->uid) : nullptr;
 	struct wire_file_entry e;
 
 	if (!i || i->top) {
 		root_attributes(req, ino);
 		return;
 	}
-	if (told_about(req, i, &e)) {
-		give_attributes(req, i, &e);
+	if (copied || told_about(req, i, &e)) {
+		give_attributes(req, i, copied ?: &e);
 		return;
 	}
 	ask_about(req, ino, f, &m, tree_reply_attributes);
@@ -238,6 +239,8 @@ static void may(fuse_req_t req, fuse_ino_t ino, int mask)
 
 	if (tree_inode(ino) && !tree_inode(ino)->top)
 		ask_by_path(req, ino, &m, call_done);
+	else if (tree_inode(ino) && tree_inode(ino)->verbatim)
+		recall_renew(req, ino);
 	else
 		(void)fuse_reply_err(req, 0);
 }

@@ -35,7 +35,7 @@ void call_fail(struct call *c, int error)
 
 void call_ask(struct call *c, struct wire_files_ask *m, remote_fn fn)
 {
-	int error = remote_ask_for(c->remote, fuse_req_ctx(c->req)->pid, m, fn, c);
+	int error = recall_ask(c, m, fn);
 
 	if (error)
 		call_fail(c, error);
@@ -51,8 +51,8 @@ int call_names(const struct call *c, const struct file *f, char path[static PATH
 	int error = 0;
 
 	/* Also one that has lost its name there is found by an open file. */
-	if (!f)
-		for (f = c->inode->files; f && (f->remote != c->remote || f->entries.data); f = f->next)
+	if (!f || f->is_copy)
+		for (f = c->inode->files; f && (f->remote != c->remote || f->entries.data || f->is_copy); f = f->next)
 			;
 	if (f)
 		m->file = f->number;

@@ -55,9 +55,9 @@ struct file *file_new(struct remote *r)
 	return NULL;
 }
 
-static void file_loose(struct file *f)
+void file_loose(struct file *f)
 {
-	if (f->number || f->notices || f->writes)
+	if (f->number || f->notices || f->writes || f->opening)
 		return;
 	buf_release(&f->content);
 	free(f);
@@ -81,13 +81,14 @@ void file_close(struct tree *t, struct file *f)
 		*p = f->next;
 		inode_loose(&t->inodes, take_ptr(f->inode));
 	}
-	if (f->number) {
+	if (f->number && !f->unopened) {
 		if (unhurried)
 			remote_mention(f->remote, &m);
 		else
 			(void)!remote_ask(f->remote, &m, NULL, NULL);
-		remote_number_free(f->remote, f->number);
 	}
+	if (f->number)
+		remote_number_free(f->remote, f->number);
 	closes_follow(t, f, identity);
 	locking_forget_file(f);
 	loop_remove(take_ptr(f->pause));
@@ -211,10 +212,12 @@ static void set_up(struct call *c, const struct wire_files_answer *a, struct ino
 	c->fi.fh = (uintptr_t)f;
 	c->fi.direct_io = !f->kept;
 	c->fi.keep_cache = f->kept && still_right(f, e, a->kept);
-	if (f->kept && !c->fi.keep_cache && a->data.len == e->size) {
+	if (f->kept && (!c->fi.keep_cache || f->unopened) && a->data.len == e->size) {
 		(void)!buf_append(&f->content, a->data.data, a->data.len);
-		c->fi.keep_cache = store(c->tree, i, &a->data);
+		c->fi.keep_cache = c->fi.keep_cache || store(c->tree, i, &a->data);
 	}
+	if (f->unopened)
+		deferred_begin(c->tree, f, e);
 	if (i->shared_memory && !f->kept) {
 		c->fi.direct_io = false;
 		c->fi.keep_cache = in_use;
@@ -273,7 +276,7 @@ struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_in
 void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
 {
 	if (!error)
-		error = remote_ask_for(c->remote, fuse_req_ctx(c->req)->pid, m, fn, c);
+		error = recall_ask(c, m, fn);
 	if (!error)
 		return;
 	file_close(c->tree, c->file);
@@ -290,7 +293,7 @@ static uint32_t open_without_name(const struct call *c, bool has_path)
 	bool again = c->inode->refused == thread;
 
 	c->inode->refused = has_path ? 0 : thread;
-	while (f && f->remote != c->remote)
+	while (f && (f->remote != c->remote || f->is_copy))
 		f = f->next;
 	return again && thread && f ? f->number : 0;
 }
@@ -316,6 +319,8 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	m.path = wire_str(m.to ? "" : path);
 	m.owner = m.to || error ? 0 : inode_identity_as_parent(c->inode->parent);
 	m.size = !m.to && fi->flags & O_TRUNC ? inode_identity(c->inode) : 0; /* opened() would be too late */
+	if (c->inode->verbatim && c->inode->kept && c->inode->cached_version == c->inode->version)
+		m.mtime_ns = c->inode->kept_ctime_ns;
 	ask_open(c, &m, error, opened);
 }
 
@@ -446,6 +451,7 @@ struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 	struct file *f = file_of(fi);
 	struct call *c = f->number ? calloc(1, sizeof(*c)) : NULL;
 
+	deferred_open(f);
 	if (c)
 		*c = (struct call){.tree = t, .req = req, .remote = f->remote, .inode = f->inode, .file = f};
 	else
@@ -473,11 +479,13 @@ static void was_read(void *arg, const struct wire_files_answer *a)
 static void read_file(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct wire_files_ask m = {.what = FILES_READ, .at = (uint64_t)off, .size = size};
-	const struct file *f = file_of(fi);
+	struct file *f = file_of(fi);
 	struct call *c;
 	size_t left;
 
 	note_use(f);
+	if (f->is_copy && f->copied.ctime_ns != f->inode->kept_ctime_ns) /* A later opener shares the pages. */
+		buf_release(&f->content);
 	if (f->content.len) {
 		left = m.at < f->content.len ? f->content.len - (size_t)off : 0;
 		(void)fuse_reply_buf(req, left ? (const char *)buf_head(&f->content) + off : NULL,

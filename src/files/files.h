@@ -5,6 +5,7 @@
 #ifndef GODWIT_FILES_FILES_H
 #define GODWIT_FILES_FILES_H
 
+#include <string.h>
 #include "../base/clock.h"
 
 /* path: from the root, its last part is not followed; where a file is open, `file` counts instead. An answer to what
@@ -16,7 +17,10 @@
  * REMOVE, RENAME and OPEN. size is that of the directory of `other` for RENAME and LINK, and of the file for OPEN. 0:
  * any.
  *
- * For MAKE and OPEN, uid has the bits that the caller's umask has taken from mode: a default ACL overrides it. */
+ * For MAKE and OPEN, uid has the bits that the caller's umask has taken from mode: a default ACL overrides it.
+ *
+ * For LOOK, MAY and OPEN, `at` may be FILES_WATCH. For OPEN, mtime_ns is the ctime of the content that the caller has
+ * already, or 0. */
 enum files_what {
 	FILES_LOOK = 1, /* the entry of path; value: the device of the node's root directory */
 	FILES_CHANGE, /* flags: enum files_change; mode, uid, gid, size, atime_ns, mtime_ns */
@@ -49,6 +53,7 @@ enum files_what {
 	FILES_COPY, /* size bytes from at, to the open file `flags` from `to` on: copy_file_range(2) */
 	FILES_DROPPED, /* the answer to FILES_WANTED; nothing is answered */
 	FILES_TICKET, /* data: struct ticket, by which a guest on that node reads the file itself */
+	FILES_CHECK, /* value: a number that changes when the answers with FILES_WATCHED have become void */
 	FILES__MAX
 };
 
@@ -59,6 +64,7 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_KEEP_AGAIN 1 /* the caller has dropped the content, and would keep it again: FILES_KEPT */
 #define FILES_AT_END 1 /* fcntl(2) can change O_APPEND */
 #define FILES_ANSWERED 2 /* the program has been told of success, under FILES_RESERVED */
+#define FILES_WATCH 1 /* the caller would keep the answer: recall.h */
 #define FILES_TRY_LOCK 1 /* flock(2) the directory that is opened: FILES_LOCKED */
 #define FILES_BAR_OPENS 1 /* others wait in open(2) until FILES_CLOSE or FILES_DROPPED */
 
@@ -69,6 +75,7 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_LOCKED 8 /* no other process has the lock of the directory, or can get it */
 #define FILES_CLAIMED 16 /* an index of wal.h that only this link uses: it may be mapped */
 #define FILES_BARRED 32 /* one that others use: it must not be locked */
+#define FILES_WATCHED 64 /* after FILES_WATCH, also with an error: the answer holds as long as FILES_CHECK says */
 
 /* Before a node's name in /mfs, this gives the view in which symbolic links are as on that node. It serves as a root.
  */
@@ -87,6 +94,19 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
 #define FILES_HOLDERS_MORE_NS (3 * NSEC_PER_SEC)
 #define FILES_EXECUTOR_MORE_NS (9 * NSEC_PER_SEC)
 #define FILES_CALLER_MORE_NS (13 * NSEC_PER_SEC)
+
+/* Returns true for the trees of installed software and its settings, which seldom change. */
+static inline bool files_is_system_path(const char *path)
+{
+	static const char *const trees[] = {"/usr", "/opt",   "/etc",   "/bin", "/sbin",
+					    "/lib", "/lib32", "/lib64", "/nix", "/gnu"};
+	size_t n = *path ? 1 + strcspn(path + 1, "/") : 0;
+
+	for (size_t i = 0; i < sizeof(trees) / sizeof(*trees); i++)
+		if (strlen(trees[i]) == n && !memcmp(path, trees[i], n))
+			return true;
+	return false;
+}
 
 static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
 {

@@ -160,7 +160,7 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		return;
 	m.path = wire_str(path);
 	m.owner = inode_identity_as_parent(c->parent);
-	error = remote_ask_for(c->remote, fuse_req_ctx(req)->pid, &m, looked_up, c);
+	error = recall_ask(c, &m, looked_up);
 	if (error)
 		looked_up(c, &(struct wire_files_answer){.error = -error});
 }

@@ -18,6 +18,7 @@
 #include "../base/log.h"
 #include "../base/sock.h"
 #include "files.h"
+#include "recall.h"
 
 #define PING_NS (3 * NSEC_PER_SEC)
 #define IDLE_NS (60 * NSEC_PER_SEC) /* without an open file */
@@ -45,6 +46,7 @@ static void remote_free(struct remote *r)
 		;
 	*p = r->next;
 	buf_release(&r->held);
+	recall_free(r->recall);
 	free(r->calls);
 	free(r->files);
 	free(r);

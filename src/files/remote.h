@@ -67,6 +67,7 @@ struct remote {
 	uint32_t n_calls, cap_calls, free_call;
 	void **files; /* what the caller knows an open file by, by its number */
 	uint32_t n_files, cap_files;
+	struct recall *recall; /* nullptr until a remote command has used the link */
 };
 
 /* That user's link; a new one is begun when there is none. NULL: out of memory. */

@@ -27,22 +27,23 @@
 #define OUT_MOST (16U << 20) /* bytes that wait to be sent: then reads wait, too */
 
 enum { ITSELF = 1, DIRECTORY = 2, OTHER_DIRECTORY = 4, ITSELF_TOO = 8 };
-enum { OPEN = 1, OPENS = 2, UNAWAITED = 4, SLOW = 8 };
+enum { OPEN = 1, OPENS = 2, UNAWAITED = 4, SLOW = 8, WATCHES = 16 };
 
 static const struct question {
 	serve_fn *fn;
-	unsigned is; /* its file must be OPEN; it OPENS one; the program has gone on; it is likely to be SLOW */
+	unsigned is; /* its file must be OPEN; it OPENS one; the program has gone on; it is likely to be SLOW;
+			it WATCHES its path on request */
 	unsigned names; /* what the caller says that its paths lead to: files.h */
 	int (*at_once)(struct serve *s, struct opened *f, uint32_t number,
 		       struct wire_files_answer *a); /* by the loop */
 } known[FILES__MAX] = {
-    [FILES_LOOK] = {serve_look, .names = DIRECTORY},
+    [FILES_LOOK] = {serve_look, WATCHES, .names = DIRECTORY},
     [FILES_CHANGE] = {serve_change, .names = ITSELF},
     [FILES_MAKE] = {serve_make, .names = DIRECTORY},
     [FILES_REMOVE] = {serve_remove, .names = DIRECTORY},
     [FILES_RENAME] = {serve_rename, .names = DIRECTORY | OTHER_DIRECTORY},
     [FILES_LINK] = {serve_link, .names = ITSELF | OTHER_DIRECTORY},
-    [FILES_OPEN] = {serve_open, OPENS, .names = DIRECTORY | ITSELF_TOO},
+    [FILES_OPEN] = {serve_open, OPENS | WATCHES, .names = DIRECTORY | ITSELF_TOO},
     [FILES_CLOSE] = {serve_close, OPEN | UNAWAITED},
     [FILES_READ] = {serve_read, OPEN},
     [FILES_WRITE] = {serve_write, OPEN | UNAWAITED},
@@ -50,7 +51,7 @@ static const struct question {
     [FILES_SYNC] = {serve_sync, OPEN | SLOW},
     [FILES_LIST] = {serve_list, .names = ITSELF},
     [FILES_SPACE] = {serve_space},
-    [FILES_MAY] = {serve_may, .names = ITSELF},
+    [FILES_MAY] = {serve_may, WATCHES, .names = ITSELF},
     [FILES_GET] = {serve_get},
     [FILES_GET_ALL] = {serve_get_all},
     [FILES_SET] = {serve_set, .names = ITSELF},
@@ -64,6 +65,7 @@ static const struct question {
     [FILES_COPY] = {serve_copy, OPEN},
     [FILES_DROPPED] = {.at_once = serving_dropped},
     [FILES_TICKET] = {.at_once = serving_ticket},
+    [FILES_CHECK] = {serve_check},
 };
 
 struct job {
@@ -110,7 +112,12 @@ static int try(struct job *j, struct asked *q)
 		return -EINTR;
 	if (serving_is_behind(q))
 		return BEHIND;
-	return is_stale(q) ? -ESTALE : j->question->fn(j->scratch, q);
+	if (is_stale(q))
+		return -ESTALE;
+	/* The path is watched first, so that no check can pass between the answer and its watch. */
+	if (j->question->is & WATCHES && j->m.at == FILES_WATCH)
+		q->watched = serving_watch(q->path);
+	return j->question->fn(j->scratch, q);
 }
 
 /* The answer is in the scratch afterwards. */
@@ -138,6 +145,8 @@ static void carry_out(void *arg)
 		(void)close(take_fd(&j->second));
 	if (j->result < 0)
 		a = (struct wire_files_answer){.id = j->m.id, .error = j->result};
+	if (q.watched && (!j->result || j->result == -ENOENT) && serving_is_unchanged(q.path, q.watched))
+		a.kept |= FILES_WATCHED;
 	j->kept = a.kept;
 	if (j->result != SILENT && wire_files_answer_encode(&a, &j->scratch->out) < 0)
 		j->result = -ENOMEM;

@@ -19,7 +19,6 @@
 #include "wal.h"
 
 #define ANSWER_MORE 64 /* bytes of an answer besides its data */
-#define SETTLED_NS (20 * NSEC_PER_MSEC) /* times of files were that coarse before Linux 6.13 */
 #define RESERVE_AFTER 8 /* A reserve pays after so many writes without a pause. */
 #define RESERVE_AGAIN 256 /* If there was none to be had, it is tried for again after so many. */
 
@@ -77,7 +76,7 @@ int serve_open(struct scratch *s, struct asked *q)
 		return 0;
 	}
 	q->a->kept = FILES_KEPT | (is_settled(fd, e) ? FILES_SETTLED : 0);
-	if (e->size && e->size <= FILES_SMALL)
+	if (e->size && e->size <= FILES_SMALL && (q->watched || q->m->mtime_ns != e->ctime_ns))
 		n = pread(fd, s->data, sizeof(s->data), 0);
 	q->a->data = (struct wire_bytes){s->data, n > 0 ? (size_t)n : 0};
 	return 0;

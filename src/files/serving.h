@@ -15,6 +15,7 @@
 #include "serve.h"
 
 #define LIST_ENTRIES 512
+#define SETTLED_NS (20 * NSEC_PER_MSEC) /* times of files were that coarse before Linux 6.13 */
 
 /* What a function gives besides 0 and -errno. */
 #define LATER 1 /* somebody has to give a lease up first */
@@ -87,6 +88,7 @@ struct asked {
 	struct opened *opens; /* the one that is to be opened */
 	int second; /* a duplicate of the other open file that it names; -1: none */
 	bool leased; /* f has a lease */
+	uint64_t watched; /* what serving_watch() has returned for path, or 0 */
 	const uint64_t *behind; /* identities of files to which earlier questions are still writing */
 	size_t n_behind;
 	char path[PATH_MAX + 1], other[PATH_MAX + 1];
@@ -118,6 +120,12 @@ void serving_loose(struct serve *s, struct opened *f); /* frees it if nothing ne
 bool serving_lease(int fd); /* takes one, if that tells of every change */
 int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
 int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
+
+/* serve_watch.c */
+serve_fn serve_check;
+/* Includes the path in later checks. Returns its state, or 0 if answers about it must not be kept. */
+uint64_t serving_watch(const char *path);
+bool serving_is_unchanged(const char *path, uint64_t state);
 
 /* serve_tree.c */
 void serving_find_trees(const char *run); /* once, before the next */

@@ -3,7 +3,7 @@
  * The files of all nodes as one tree, /mfs: docs/files.md.
  * Promise: each node's kernel decides, for a process that is the user who asks; an open() sees what was written there
  * before; a silent node is waited for as a guest's host is, and holds up nobody who does not ask for it. Must not:
- * believe a name or an attribute for longer than it takes to tell it.
+ * believe a name or an attribute for longer than it takes to tell it, except as recall.h says.
  */
 #ifndef GODWIT_FILES_TREE_H
 #define GODWIT_FILES_TREE_H
@@ -16,6 +16,7 @@
 #include "mount.h"
 #include "notice.h"
 #include "readers.h"
+#include "recall.h"
 #include "remote.h"
 #include "submounts.h"
 #include "told.h"
@@ -66,7 +67,7 @@ struct file {
 	bool syncs; /* a write is answered when it is done */
 	uint64_t reserved_ns, reserved_to; /* when FILES_RESERVED last came, or 0; and up to which offset that holds */
 	uint64_t paused_ns; /* when FILES_PAUSE was last sent */
-	struct loop_watch *pause;
+	struct loop_watch *pause; /* for that, or for deferred_open() */
 	unsigned writes; /* that have been answered, and are not done yet */
 	int error; /* of a write that had been answered */
 	pid_t writer; /* the thread that has made it */
@@ -78,6 +79,9 @@ struct file {
 	bool lock_is_lost; /* holders.h */
 	struct closes_bar *bar; /* or NULL */
 	bool awaited; /* its close: closes.h */
+	bool is_copy; /* it was opened by a kept answer (recall.h), and its node is not known to have it open */
+	bool unopened, opening; /* then its FILES_OPEN has not been sent; has not been answered */
+	struct wire_file_entry copied; /* and these are its attributes */
 	struct buf content; /* of a small file that is kept; of a directory: entries */
 	struct wire_list entries; /* those that were not given out yet */
 	uint64_t at; /* behind the last one that was */
@@ -155,6 +159,7 @@ void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn)
 int stale_if_gone(int error);
 bool file_has_lost_lease(const struct file *f); /* the kernel still reads it through its cache */
 void file_opened(struct file *f, struct inode *i);
+void file_loose(struct file *f); /* frees it if it is closed, and no answer is due */
 void file_close(struct tree *t, struct file *f);
 
 /* listing.c */

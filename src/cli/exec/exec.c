@@ -251,7 +251,7 @@ static int describe(struct exec_session *s, struct err *e)
 				    .most = s->most,
 				    .patient = s->patient,
 				    .abrupt = s->abrupt,
-				    .view = s->view ? view_digest() : 0,
+				    .view = s->digest,
 				    .root_ns = s->view ? view_root_time() : 0,
 				    .top = wire_str(s->far ? s->far : "")};
 	struct winsize w;
@@ -309,6 +309,7 @@ static enum exec_result attempt(struct exec_session *s, struct err *e)
 	if (fd < 0)
 		return EXEC_NOT_BEGUN;
 	frames_init(&s->f, fd, WIRE_FROM_EXECUTOR);
+	s->digest = s->view ? view_digest() : 0;
 	if (describe(s, e) < 0)
 		r = e->code == -E2BIG ? EXEC_NO_COMMAND : EXEC_NOT_BEGUN;
 	else
@@ -317,13 +318,23 @@ static enum exec_result attempt(struct exec_session *s, struct err *e)
 	return r;
 }
 
+/* The other node compares the digest with this node's mounts a moment later, and autofs or a login may come between. */
+static bool has_old_digest(const struct exec_session *s, enum exec_result r, const struct err *e)
+{
+	return r == EXEC_NOT_BEGUN && e->reason == CLI_REASON_DIRECTORY && s->digest && s->digest != view_digest();
+}
+
 enum exec_result exec_attempt(struct exec_session *s, struct err *e)
 {
 	enum exec_result r = EXEC_RETRY;
+	bool was_homebound = s->homebound;
 
 	settle_closes(env_run_dir()); /* the command may lock or execute what was just closed here */
-	for (int i = 0; r == EXEC_RETRY && i < RETRIES; i++)
+	for (int i = 0; i < RETRIES && (r == EXEC_RETRY || has_old_digest(s, r, e)); i++) {
+		*e = (struct err){};
+		s->homebound = was_homebound;
 		r = attempt(s, e);
+	}
 	if (r != EXEC_RETRY)
 		return r;
 	(void)err_set(e, -ECONNRESET, "the broker (godwit-execd) does not stay");

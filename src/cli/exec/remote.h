@@ -57,6 +57,7 @@ struct exec_session {
 	bool patient; /* the same */
 	struct exec_tail *tail; /* to be filled, or NULL */
 	/* how it went */
+	uint64_t digest; /* view_digest() as it was sent, or 0 */
 	bool shuns_broker; /* the user's broker is confined, and must not get a link */
 	bool heard; /* anything at all */
 	bool homebound; /* no other node can have its directory, or a descriptor that it needs */

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # godwit make in directories that other nodes see late, with old times, or not at all.
-# check: timeout 450
+# check: timeout 600
 set -u
 # shellcheck source=tests/lib/builds.sh
 . "$(dirname "$0")/../../lib/builds.sh" make-files.sh
@@ -94,6 +94,80 @@ else
 	echo "skip: no bindfs"
 fi
 
+echo "# system files, about which another machine keeps answers"
+echo another >"$work/boot_id"
+for node in n2 n3; do on $node mount --bind "$work/boot_id" /proc/sys/kernel/random/boot_id; done
+system=$work/system
+mkdir -m 755 "$system" "$system/first" "$system/second"
+on n1 mount --bind "$system" /usr/src
+project installed <<'END'
+program: f1.o f2.o f3.o f4.o
+	gcc -o $@ $^ -L/usr/src -lbase
+%.o: %.c
+	gcc -I/usr/src/first -I/usr/src/second -c $< -o $@
+END
+for i in 1 2 3 4; do printf '#include <step.h>\nint f%s(void) { return STEP; }\n' $i >f$i.c; done
+echo 'int f2(void), f3(void), f4(void), base(void); int main(void) { return base() + f1() + f2() + f3() + f4(); }' >>f1.c
+library() { echo "int base(void) { return $1; }" | gcc -x c -c - -o "$work/base.o" && ar rcs "$system/libbase.a" "$work/base.o"; }
+built() { g godwit make -B </dev/null >"$work/out" 2>"$work/err" && g ./program; echo $?; }
+library 100
+echo '#define STEP 1' >"$system/second/step.h"
+is "a first build" 104 "$(built)"
+has "uses other machines" " recipes " "$(grep '^  n[23]' "$work/err")"
+echo '#define STEP 2' >"$system/second/step.h"
+is "the next one sees a changed header" 108 "$(built)"
+echo '#define STEP 3' >"$system/first/step.h"
+is "and a new one that hides it" 112 "$(built)"
+far() { g godwit exec --from n2 sh -c "$1" </dev/null 2>&1; }
+linked() { far 'gcc -o program f?.o -L/usr/src -lbase; ./program; echo $?'; }
+is "a command links with a library" 112 "$(linked)"
+library 200
+is "and the next one with its new version" 212 "$(linked)"
+packets() { on n2 cat /proc/net/dev | awk 'NR > 2 && $1 != "lo:" { n += $3 } END { print n }'; }
+before=$(packets)
+far 'for i in $(seq 500); do read -r line </usr/src/first/step.h; test -e /usr/src/absent; done'
+is "a thousand calls take fewer than 500 packets" 1 $(($(packets) - before < 500))
+# sees NAME CHANGE: a command that has looked before sees what root has done since
+sees() {
+	local look='cd /usr/src; for i in 1 2; do cat link; stat -c "%a %s" second/step.h; test -r link; echo $?; done'
+	far "$look" >/dev/null
+	on n1 sh -c "cd /usr/src && $2"
+	is "$1" "$(g sh -c "$look" 2>&1)" "$(far "$look")"
+}
+sees "a new link" 'ln -s first/step.h link'
+sees "another target" 'ln -sf second/step.h link'
+sees "other content with the same size and time" 'touch -r link then && echo "#define STEP 4" >link && touch -r then link'
+sees "a replaced directory" 'mv second old && mkdir second && echo new >second/step.h'
+sees "a closed directory" 'chmod 700 second'
+sees "a file for one group" 'chmod 755 second && chgrp games link && chmod 640 link'
+says "which another user cannot read" 1 "Permission denied" on -u man n1 godwit exec --from n2 cat /usr/src/link
+sees "a removed file" 'rm second/step.h'
+install -d -o games "$system/mine"
+is "a command sees its own changes at once" "1 2 3" "$(far 'cd /usr/src/mine; for i in 1 2 3; do test -e f && exit; echo $i >f; cat f; rm f; done' | xargs)"
+echo one | tee "$system/grows" "$system/replaced" >/dev/null
+is "a kept file can be locked" "one 0" "$(far 'cat /usr/src/grows /usr/src/replaced >/dev/null; flock -s /usr/src/grows cat /usr/src/grows; echo $?' | xargs)"
+far 'cat /usr/src/grows /usr/src/replaced >/dev/null; exec 3</usr/src/grows 4</usr/src/replaced; cat <&3; touch opened
+	until read -r line <&3; do sleep 0.1; done; echo "$line"; until [ -e /usr/src/late ]; do sleep 0.1; done; cat <&4' >"$work/out" &
+wait_for "a command has opened two" 60 test -e opened
+(cd "$system" && echo other >new && mv new replaced && echo two >>grows && touch late)
+wait $!
+is "it sees later changes, and keeps a file that was replaced" "one two one" "$(xargs <"$work/out")"
+on n1 umount /usr/src
+
+echo "# mounts that change while a command is on its way"
+server=$(on n2 pgrep -x godwit-files)
+# shellcheck disable=SC2086 # one word for each process
+on n2 kill -STOP $server
+far 'uname -n' >"$work/out" &
+wait_for "it has arrived" 60 on n2 pgrep -x godwit-keeper
+on n1 mount -t tmpfs none /usr/src
+# shellcheck disable=SC2086
+on n2 kill -CONT $server
+wait $!
+is "it runs all the same" n2 "$(cat "$work/out")"
+on n1 umount /usr/src
+for node in n2 n3; do on $node umount /proc/sys/kernel/random/boot_id; done
+
 echo "# a directory that only this node has"
 mkdir "$work/own" "$work/shared/plain" && chmod 777 "$work/own" "$work/shared/plain"
 on n1 mount -t tmpfs -o mode=777 none "$work/own"
@@ -143,13 +217,17 @@ END
 streams() { own sh -c "exec godwit make --quiet -sj4 -f $work/streams.mk first hold $1"; }
 says "a recipe that runs again reads its input again" 2 "error: " streams 'read <wrong1.c'
 says "output that cannot be written is a failure" 2 "No space left" streams 'print >/dev/full'
+# Other nodes use a view again until this node's mounts change.
+new_views() { on n1 mount -t tmpfs none "$work/shared/plain"; }
 # missing there: what is below /tmp needs no directory of that name
 for node in n2 n3; do on $node mount -t tmpfs none /tmp; done
+new_views
 own godwit make -B >"$work/out" 2>"$work/err" || bad "where it is missing: $(cat "$work/err")"
 [ "${work#/tmp/}" = "$work" ] || has "not even its name there" " recipes " "$(grep '^  n[23]' "$work/err")"
 is "nothing is left there" 0 "$(on n2 ls -A /tmp | wc -l)"
 for node in n2 n3; do on $node umount /tmp; done
 for node in n2 n3; do on $node umount -l /run/mfs; done
+new_views
 own godwit make -B >"$work/out" 2>"$work/err" || bad "without /mfs: $(cat "$work/err")"
 has "without /mfs it runs here, and why is said" "(/mfs)" "$(cat "$work/err")"
 on n1 umount "$work/own"
