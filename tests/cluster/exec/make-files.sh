@@ -147,7 +147,7 @@ is "a command sees its own changes at once" "1 2 3" "$(far 'cd /usr/src/mine; fo
 echo one | tee "$system/grows" "$system/replaced" >/dev/null
 is "a kept file can be locked" "one 0" "$(far 'cat /usr/src/grows /usr/src/replaced >/dev/null; flock -s /usr/src/grows cat /usr/src/grows; echo $?' | xargs)"
 far 'cat /usr/src/grows /usr/src/replaced >/dev/null; exec 3</usr/src/grows 4</usr/src/replaced; cat <&3; touch opened
-	until read -r line <&3; do sleep 0.1; done; echo "$line"; until [ -e /usr/src/late ]; do sleep 0.1; done; cat <&4' >"$work/out" &
+	until read -r line <&3; do sleep 0.05; done; echo "$line"; until [ -e /usr/src/late ]; do sleep 0.05; done; cat <&4' >"$work/out" &
 wait_for "a command has opened two" 60 test -e opened
 (cd "$system" && echo other >new && mv new replaced && echo two >>grows && touch late)
 wait $!
