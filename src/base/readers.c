@@ -21,6 +21,7 @@
 #include "sock_diag.h"
 
 constexpr int PIPES_OF_SERVER = 2; /* A process that has opened so many further pipes for reading serves others. */
+constexpr int SHELL_FD_LEAST = 10; /* Lower numbers are left to scripts. */
 constexpr unsigned PTMX_MAJOR = 5;
 constexpr unsigned PTMX_MINOR = 2;
 
@@ -159,16 +160,16 @@ static bool have_same_user(pid_t a, pid_t b)
 
 /* ---- which readers are killed ---------------------------------------------------------------------------------- */
 
-/* A shell hands the pipe of <(...) to a command by a descriptor that outlasts execve(). */
-static bool was_handed(const struct process *p, const struct open_file *input)
+/* A shell hands the pipe of <(...) to a command by a high descriptor that outlasts execve(). */
+static bool is_substituted(const struct process *p, const struct open_file *input)
 {
 	for (const struct open_file *f = p->files; f < p->files + p->n; f++)
-		if (f->ino == input->ino && !(f->flags & O_CLOEXEC))
+		if (f->ino == input->ino && f->fd >= SHELL_FD_LEAST && !(f->flags & O_CLOEXEC))
 			return true;
 	return false;
 }
 
-/* A server has a further socket, the master side of a terminal, or only pipes that it has opened for itself. */
+/* A server has a further socket, the master side of a terminal, or several pipes that it has opened for itself. */
 static bool serves_others(const struct process *p, const struct open_file *input)
 {
 	int pipes = 0;
@@ -182,7 +183,7 @@ static bool serves_others(const struct process *p, const struct open_file *input
 			return true;
 		pipes += S_ISFIFO(x.stx_mode) && (f->flags & (O_ACCMODE | O_CLOEXEC)) == (O_RDONLY | O_CLOEXEC);
 	}
-	return pipes >= PIPES_OF_SERVER && !was_handed(p, input);
+	return pipes >= PIPES_OF_SERVER;
 }
 
 /* Each worker of a pool has copies of the pipes by which its parent hears from the older workers. */
@@ -206,7 +207,7 @@ static bool must_die(const struct process *p, const struct open_file *input, con
 		return false;
 	if (above && (is_interactive_shell(&p->st) || is_supervisor(&p->st)))
 		return false;
-	if (input->fd == STDIN_FILENO)
+	if (input->fd == STDIN_FILENO || is_substituted(p, input))
 		return true;
 	if (above && (p->st.session != writer->st.session || !family_mark_read(p->st.pid, &mark)))
 		return false;
