@@ -415,7 +415,7 @@ int command_start(struct executor *x, const struct wire_exec_start *m)
 				  .view.digest = m->view,
 				  .view.root_ns = m->root_ns,
 				  .fd = {-1, -1, -1}};
-	if (x->client || command_find(x, m->id) || !m->id || place_from_wire(&s.place, m) < 0 ||
+	if (x->client || x->files_only || command_find(x, m->id) || !m->id || place_from_wire(&s.place, m) < 0 ||
 	    limits_from(s.limits, m->limits) < 0 || wire_str_copy(s.view.top, sizeof(s.view.top), m->top) < 0)
 		return -EPROTO;
 	r = words(m->argv, &argv);

@@ -496,6 +496,7 @@ static int open_link(struct executor *x, struct err *e)
 	if (r < 0 || fd < 0 || passed.link_id != k.link_id)
 		return err_set(e, r < 0 ? r : -EPROTO, "no link came");
 	x->client = k.client;
+	x->files_only = k.files;
 	(void)!wire_str_copy(x->caller, sizeof(x->caller), k.home);
 	(void)snprintf(identity, sizeof(identity), "%016" PRIx64, k.link_id);
 	r = link_new_psk(&x->link, fd, true, identity, k.psk.data, k.psk.len, e);

@@ -35,6 +35,7 @@ struct executor {
 	rlim_t files; /* RLIMIT_NOFILE as it was */
 	const char *run; /* directory of the daemon */
 	char caller[65]; /* the node of the other end */
+	bool files_only; /* it takes no EXEC_START */
 	bool client; /* the other end is a client outside of the cluster: one CLIENT_START, no EXEC_START */
 	bool served; /* its command has come */
 	bool patient; /* as its commands say: EXEC_START */

@@ -12,7 +12,7 @@ struct call *call_new(fuse_req_t req, fuse_ino_t ino)
 
 	if (c) {
 		*c = (struct call){.tree = t, .req = req, .inode = i};
-		c->remote = remote_get(&t->remotes, i->node, fuse_req_ctx(req)->uid);
+		c->remote = remote_get(&t->remotes, i->node, fuse_req_ctx(req)->uid, i->verbatim);
 		if (c->remote)
 			return c;
 		free(c);

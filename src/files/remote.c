@@ -357,23 +357,28 @@ void remote_opened(struct remote *r, struct link *link)
 	flush(r);
 }
 
-struct remote *remote_get(struct remotes *all, const char *node, uid_t uid)
+struct remote *remote_get(struct remotes *all, const char *node, uid_t uid, bool needed)
 {
 	uint64_t now = clock_mono_ns();
+	bool replaces = false;
 	struct remote *r;
 
-	for (r = all->list; r; r = r->next)
-		if (r->uid == uid && !r->going && !strcmp(r->node, node) &&
-		    (r->state != REMOTE_LOST || now < r->used_ns + RETRY_NS))
-			break;
-	if (r)
-		return r;
+	for (r = all->list; r; r = r->next) {
+		if (r->uid != uid || strcmp(r->node, node) != 0)
+			continue;
+		r->needed |= needed;
+		if (!r->going && (r->state != REMOTE_LOST || now < r->used_ns + RETRY_NS))
+			return r;
+		replaces |= r->going;
+	}
 	r = calloc(1, sizeof(*r));
 	if (!r)
 		return NULL;
 	*r = (struct remote){
 	    .next = all->list, .all = all, .uid = uid, .heard_ns = now, .removed_mark = removed_mark(all->run)};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
+	r->needed = needed;
+	r->until_ns = replaces ? now + REMOTE_GRACE_NS : 0;
 	buf_init(&r->held, 0);
 	buf_init(&r->unhurried, 0);
 	all->list = r;

@@ -47,6 +47,7 @@ struct remote {
 	char node[65];
 	uid_t uid;
 	enum remote_state state;
+	bool needed; /* a running command depends on it, so a restart of a daemon is waited for */
 	bool going; /* its executor takes nothing new */
 	int error; /* why it was lost: an errno */
 	struct ask *ask;
@@ -71,7 +72,7 @@ struct remote {
 };
 
 /* That user's link; a new one is begun when there is none. NULL: out of memory. */
-struct remote *remote_get(struct remotes *all, const char *node, uid_t uid);
+struct remote *remote_get(struct remotes *all, const char *node, uid_t uid, bool needed);
 /* Asks; fn may be NULL, then nothing is answered. 0, or an errno: fn is not called. */
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
 /* The same for a thread that waits for the answer, and may be killed meanwhile. */

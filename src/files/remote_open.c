@@ -16,11 +16,14 @@
 #include "../wire/reasons.h"
 
 #define OPEN_SECONDS 5 /* for the daemon, and as long again to connect */
-#define GRACE_NS (5 * NSEC_PER_SEC) /* when the network is back, a daemon needs a moment to believe it */
 
 static void failed(struct remote *r, const char *why)
 {
-	if (!r->n_calls || clock_mono_ns() >= r->until_ns) {
+	bool is_awaited = r->n_calls || !r->used_ns; /* The first call comes after the first attempt. */
+	uint64_t until_ns = r->needed ? MAX(r->until_ns, r->heard_ns + MAX(r->patience_ns, REMOTE_GRACE_NS))
+				      : r->until_ns;
+
+	if (!is_awaited || clock_mono_ns() >= until_ns) {
 		remote_lost(r, EIO, why);
 		return;
 	}
@@ -55,6 +58,7 @@ static void refused(struct remote *r, const struct err *e)
 	case REASON_NODE_UNREACHABLE:
 	case REASON_NODE_DEAD:
 	case REASON_NO_DAEMON:
+	case REASON_INTERNAL: /* A daemon that has just started has no launcher yet. */
 		failed(r, e->text);
 		return;
 	case REASON_USER:
@@ -118,7 +122,7 @@ static void told_patience(void *arg, const json_t *reply, const struct err *e)
 	}
 	r->patience_ns = (uint64_t)json_integer_value(json_object_get(reply, "seconds")) * NSEC_PER_SEC;
 	r->until_ns = left ? MIN(now + left * NSEC_PER_SEC, r->heard_ns + r->patience_ns)
-			   : MIN(r->until_ns, now + GRACE_NS);
+			   : MIN(r->until_ns, now + REMOTE_GRACE_NS);
 	ask(r, "ExecOpen", json_pack("{s:s, s:b}", "node", r->node, "files", 1), told);
 }
 

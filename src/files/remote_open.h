@@ -5,6 +5,8 @@
 
 #include "remote.h"
 
+constexpr uint64_t REMOTE_GRACE_NS = 5 * NSEC_PER_SEC; /* A daemon needs a moment to restart, or to see the network. */
+
 /* One attempt. It ends with remote_opened(), with remote_lost(), or in REMOTE_WAITING for the next one. */
 void remote_open(struct remote *r);
 void remote_opened(struct remote *r, struct link *link);

@@ -403,6 +403,8 @@ static int prepare_to_leave(struct exec_session *s, bool may_stay, struct err *e
 
 	if (s->view && exec_check_words(s->argv, script, e) < 0)
 		return e->code;
+	if (may_stay && exec_names_files_by_pid(s->argv, script))
+		return err_set(e, -EXDEV, "a name with $$ is not unique among nodes (use mktemp)");
 	/* Keys that are typed ahead are sent to the command, and those that it leaves must come back. */
 	if (may_stay && input && isatty(0) && exec_in_foreground() && !(s->tty && exec_can_retype()))
 		return err_set(

@@ -4,6 +4,7 @@
  * can a command tell there that a file is its own output, as cat, grep and tar do before they read it.
  * Promise: it finds those that the command's words or its script name. Must not: open anything but a regular file.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
@@ -134,6 +135,26 @@ static int check_output(char *const argv[], struct err *e)
 			    "the command may read its own output file by \"%.200s\"; put that file elsewhere", argv[i]);
 	}
 	return 0;
+}
+
+static bool has_pid_in_name(const char *text)
+{
+	for (const char *p = text; (p = strstr(p, "$$")); p += 2) {
+		bool has_prefix = p > text && (isalnum((unsigned char)p[-1]) || strchr("./_-", p[-1]));
+		bool is_in_proc = p - text >= 6 && !strncmp(p - 6, "/proc/", 6);
+
+		if ((has_prefix && !is_in_proc) || p[2] == '.')
+			return true;
+	}
+	return false;
+}
+
+bool exec_names_files_by_pid(char *const argv[], const char *script)
+{
+	for (size_t i = 0; argv[i]; i++)
+		if (has_pid_in_name(argv[i]))
+			return true;
+	return has_pid_in_name(script);
 }
 
 int exec_check_words(char *const argv[], const char *script, struct err *e)

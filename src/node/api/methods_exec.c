@@ -102,6 +102,7 @@ void method_exec_open(struct request *req)
 		return;
 	}
 	w.user = wire_str(user.name);
+	w.files = files;
 	peer_calls_send(req, p, NODE_FRAME(n, peer_exec_open, &w), w.id, ASK_NS, "has not started an executor in time");
 }
 

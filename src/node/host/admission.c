@@ -157,11 +157,16 @@ static bool is_member(void *doubt, const char *user, const char *group, bool exc
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e)
 {
 	const char *closed = admission_closed(n);
+
+	return closed ? err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s %s", n->name, closed)
+		      : admission_check_user(n, home, user, e);
+}
+
+int admission_check_user(const struct node *n, const char *home, const char *user, struct err *e)
+{
 	const struct words *users = &n->settings.guests_users;
 	struct err doubt = {0};
 
-	if (closed)
-		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s %s", n->name, closed);
 	if (!words_match(&n->settings.guests_nodes, home))
 		return err_reason(e, REASON_NODE_BLOCKED, -EBUSY, "%s takes no guests from %s", n->name, home);
 	/* Who has no name may be one of those whose name service is down. */

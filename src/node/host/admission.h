@@ -18,6 +18,8 @@ void admission_second(struct node *n); /* is the owner there? */
 void admission_expel(struct node *n); /* sends away the guests that are here, and those that are on their way */
 /* Does it take this one's processes? 0, or -EBUSY with e. */
 int admission_check(const struct node *n, const char *home, const char *user, struct err *e) _must_check_;
+/* Checks only the settings `nodes` and `users`, and not whether the node takes guests just now. */
+int admission_check_user(const struct node *n, const char *home, const char *user, struct err *e) _must_check_;
 /* Can processes of a home with that CPU run here, and go back? 0, or -ENOTSUP with e. *cpu is emptied unless they must
  * be shown no other features. */
 int admission_check_cpu(const struct node *n, const char *home, struct cpu_features *cpu, struct err *e) _must_check_;

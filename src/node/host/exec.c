@@ -59,6 +59,7 @@ struct exec_session {
 	struct launch *launch;
 	struct loop_watch *deadline, *watch;
 	enum session_state state;
+	bool files; /* it serves files only */
 	int fd; /* the executor's connection, -1 before its greeting */
 	pid_t pid;
 	uid_t uid;
@@ -161,7 +162,8 @@ static void session_greeted(struct exec_session *s, const struct wire_executor_h
 					.psk = {s->psk, sizeof(s->psk)},
 					.home = wire_str(s->peer),
 					.host = wire_str(n->name),
-					.client = s->client != 0};
+					.client = s->client != 0,
+					.files = s->files};
 	struct err e = {0};
 
 	if (m->error) {
@@ -194,8 +196,9 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 	session_drop(s, &told);
 }
 
-/* What this node has against it: 0, or -errno with e. home "": a client, whom the administrator has let in. */
-static int admit_user(const struct node *n, const char *home, const char *user, uid_t uid, struct err *e)
+/* What this node has against it: 0, or -errno with e. home "": a client, whom the administrator has let in.
+ * A node that takes no guests still serves files, as its own remote commands need them. */
+static int admit_user(const struct node *n, const char *home, const char *user, uid_t uid, bool files, struct err *e)
 {
 	const struct exec_session *s;
 	unsigned k = 0;
@@ -204,7 +207,7 @@ static int admit_user(const struct node *n, const char *home, const char *user, 
 		k += s->uid == uid && !s->client == !!*home;
 	if (n->leaving)
 		return err_reason(e, REASON_LEAVING, -EBUSY, "%s leaves the cluster", n->name);
-	if (*home && admission_check(n, home, user, e) < 0)
+	if (*home && (files ? admission_check_user : admission_check)(n, home, user, e) < 0)
 		return e->code;
 	if (!launcher_there(n))
 		return err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
@@ -226,13 +229,14 @@ static void sweep_sessions(struct node *n)
 }
 
 /* peer "": for the client. */
-static void session_start(struct node *n, const char *peer, uint64_t client, const char *user, uid_t uid, uint64_t ask)
+static void session_start(struct node *n, const char *peer, uint64_t client, const char *user, uid_t uid, uint64_t ask,
+			  bool files)
 {
 	struct exec_session *s;
 	struct err e = {0};
 
 	sweep_sessions(n);
-	if (admit_user(n, peer, user, uid, &e) < 0) {
+	if (admit_user(n, peer, user, uid, files, &e) < 0) {
 		answer_open(n, peer, ask, &e, 0, NULL);
 		return;
 	}
@@ -248,6 +252,7 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 				   .uid = uid,
 				   .id = random_id(),
 				   .ask = ask,
+				   .files = files,
 				   .client = client,
 				   .link_id = random_id()};
 	(void)snprintf(s->peer, sizeof(s->peer), "%s", peer);
@@ -269,12 +274,12 @@ void exec_open(struct node *n, struct peer *p, const struct wire_peer_exec_open 
 	char user[65];
 
 	wire_str_copy(user, sizeof(user), w->user);
-	session_start(n, p->name, 0, user, w->uid, w->id);
+	session_start(n, p->name, 0, user, w->uid, w->id, w->files && !n->settings.node_gatekeeper);
 }
 
 void exec_open_client(struct node *n, uint64_t client, const char *user, uid_t uid, uint64_t id)
 {
-	session_start(n, "", client, user, uid, id);
+	session_start(n, "", client, user, uid, id, false);
 }
 
 int exec_open_removed(struct node *n, struct err *e)
@@ -443,7 +448,11 @@ static bool is_admitted(const struct exec_session *s)
 
 	if (n->leaving || s->client) /* a client's is not about guests */
 		return !n->leaving;
-	return !(home && home->left) && admission_check(n, s->peer, s->user, &e) == 0;
+	if (home && home->left)
+		return false;
+	/* A link for files that is open already ends as soon as it is idle, so that a drain can wait for it. */
+	return (s->files && s->state < SESSION_RUN ? admission_check_user : admission_check)(n, s->peer, s->user, &e) ==
+	       0;
 }
 
 void exec_close(struct node *n)

@@ -476,6 +476,18 @@ echo 'cat <&5' >reads5
 says "so does a pipe that a script reads" 125 "descriptor 5 of the command is a pipe" g bash -c 'exec 5< <(echo x); godwit exec --from n2 sh reads5; exit'
 says "a privileged program" 125 "su is a privileged program" g godwit exec --from n2 su --version
 says "and a caller with mounts of its own" 125 "mounts or a group of its own" on n1 unshare -m godwit exec --from n2 true
+start looks n1 -u games godwit exec --from n2 sh -c 'echo up; until [ -e enough ]; do [ -e apart/file ] || echo missed; done'
+wait_for "a command uses the caller's files" 30 grep -q up "$work/looks/out"
+# shellcheck disable=SC2329 # called by wait_for
+has_new_link() { [ "$(g godwit exec --from n2 cat apart/file 2>&1)" = n1 ]; }
+on n1 godwit node block >/dev/null
+wait_for "a blocked node's commands still get them" 30 has_new_link
+on n1 godwit node unblock >/dev/null
+godwit sandbox kill n1 daemon
+wait_for "and so do those of a restarted daemon" 60 has_new_link
+: >enough
+code looks 0
+is "the running command has missed none" up "$(sort -u "$work/looks/out")"
 for n in n1 n2; do on $n umount /dev/shm "$PWD/apart"; done
 on n2 umount "$PWD/covered"
 
