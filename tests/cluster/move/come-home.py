@@ -5,7 +5,7 @@
 Afterwards each signal has run its handler once and in order, and the guest that waited goes on; or, when it is given up, the
 process has ended by SIGKILL with a word about it, or stays where it is because nothing forces it home.
 """
-import contextlib
+import concurrent.futures
 import errno
 import os
 import pathlib
@@ -126,12 +126,11 @@ print(m[:1])
 
 def writer_waits(y: Yard, moved_on: bool) -> None:
     """A writer needs the process at home while its node wants it there, too. The node's wish ends, but the writer's stays."""
-    def open_for_writing() -> int | None:
-        with contextlib.suppress(BlockingIOError):
-            return os.open(path, os.O_WRONLY | os.O_NONBLOCK)
-        return None
+    def is_wanted() -> bool:
+        with open('/proc/locks') as locks:
+            return writer.done() or any('BREAKING' in line and f':{path.stat().st_ino} ' in line for line in locks)
 
-    with tempfile.TemporaryDirectory(dir='/dev/shm') as directory:
+    with tempfile.TemporaryDirectory(dir='/dev/shm') as directory, concurrent.futures.ThreadPoolExecutor() as pool:
         path = pathlib.Path(directory, 'mapped')
         path.write_bytes(b'a')
         p = promises.Program([sys.executable, '-IS', '-c', MAPS_A_FILE, str(path)])
@@ -142,13 +141,15 @@ def writer_waits(y: Yard, moved_on: bool) -> None:
             shepherd, logged = y.helpers(p.pid)[0], y.log_size()
             os.kill(shepherd, signal.SIGTERM)  # the wish stands only once its memory has come
             promises.wait_until('a first try has failed', lambda: f'process {p.pid} stays on h1' in y.logged(logged), 60, y.pump)
-            open_for_writing()
+            writer = pool.submit(os.open, path, os.O_WRONLY)
+            promises.wait_until('the writer waits', is_wanted, 60, y.pump)
             if moved_on:
                 promises.wait_until('it has seen the writer', lambda: not waits(shepherd, signal.SIGIO), 60, y.pump)
                 y.move(p.pid, 'h2', 30)
             home(y, p)
-            with open(promises.wait_until('the file opens', open_for_writing, 30, y.pump), 'wb') as writer:
-                writer.write(b'b')
+            promises.wait_until('the file opens', writer.done, 30, y.pump)
+            with open(writer.result(), 'wb') as f:
+                f.write(b'b')
             got = p.finish(y.pump, 30)
             assert got == (0, b"ready b'b'\n"), f'it says {got}'
         finally:
