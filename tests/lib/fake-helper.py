@@ -98,7 +98,7 @@ def shepherd():
             continue
         mig, _, host, address, port, link_id = r.int('Q'), r.str(), r.str(), r.str(), r.int('H'), r.int('Q')
         r.bytes(), r.int('I')
-        dry_run = r.int('B')
+        dry_run, _ = r.int('B'), r.int('B')
         r.bytes()
         if not at:
             used = r.int('Q')
