@@ -226,7 +226,8 @@ static int socket_option(int fd, int name)
 /* Returns false for a file that has no end of stream to be mistaken. */
 static bool describe_output(const struct process *p, const struct open_file *f, struct output *ret)
 {
-	struct statx x = (f->flags & O_ACCMODE) == O_RDONLY ? (struct statx){} : stat_file(p, f->fd);
+	bool writes = (f->flags & O_ACCMODE) != O_RDONLY;
+	struct statx x = writes ? stat_file(p, f->fd) : (struct statx){};
 	_cleanup_close_ int copy = S_ISSOCK(x.stx_mode) ? proc_copy_fd(p->st.pid, f->fd) : -1;
 	int type = socket_option(copy, SO_TYPE);
 

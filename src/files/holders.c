@@ -145,10 +145,11 @@ static void start_search(struct tree *tree, void *const *files, size_t count)
 	for (size_t n = 0; n < count && !error; n++) {
 		struct file *f = files[n];
 
-		if (mark(f))
-			error = buf_append(&s->inos,
-					   &(uint64_t){files_ino(f->inode->node, f->inode->dev, f->inode->ino)},
-					   sizeof(uint64_t));
+		if (mark(f)) {
+			uint64_t ino = files_ino(f->inode->node, f->inode->dev, f->inode->ino);
+
+			error = buf_append(&s->inos, &ino, sizeof(ino));
+		}
 	}
 	if (!error && s->inos.len)
 		error = errand_start(tree, &s->errand);

@@ -146,8 +146,8 @@ static bool names_any(pid_t profiler, const pid_t *pids, size_t n)
 {
 	_cleanup_free_ char *arguments = read_strings(profiler, "cmdline");
 
-	for (char *p = arguments; p && (p = strpbrk(p, "123456789"));) {
-		long number = strtol(p, &p, 10);
+	for (char *rest = arguments, *digits; rest && (digits = strpbrk(rest, "123456789"));) {
+		long number = strtol(digits, &rest, 10);
 		pid_t named = number <= INT_MAX ? thread_process((pid_t)number) : 0;
 
 		for (size_t i = 0; i < n; i++) {

@@ -152,8 +152,9 @@ def writer(path):
 def streams(far, near):
     """Prints how much is missing of what write() has accepted, when the disk fills up between two writes."""
     def fill():
-        space = os.fstatvfs(other)
-        os.posix_fallocate(other, 0, space.f_bavail * space.f_bsize)
+        with contextlib.suppress(OSError):  # The writer takes some of the space meanwhile.
+            while (space := os.fstatvfs(other)).f_bavail:
+                os.posix_fallocate(other, os.fstat(other).st_size, (space.f_bavail + 1) // 2 * space.f_bsize)
 
     fd, other, accepted = os.open(far, os.O_WRONLY | os.O_CREAT | os.O_TRUNC), os.open(near, os.O_WRONLY | os.O_CREAT), 0
     filler = threading.Thread(target=fill)

@@ -463,7 +463,7 @@ int exclusive_shm_ask_at_end(struct shepherd *s)
 	if (!exclusive_shm_is_awaited(s))
 		return 0;
 	r = wire_halt_encode(&(struct wire_halt){.stopped = true}, link_out(s->link));
-	return r < 0 ? r : wire_file_mapped_ask_encode(&(struct wire_file_mapped_ask){}, link_out(s->link));
+	return r < 0 ? r : wire_file_mapped_ask_encode(&(struct wire_file_mapped_ask){0}, link_out(s->link));
 }
 
 static void answer_opener(struct shepherd *s, int fd, bool may)
