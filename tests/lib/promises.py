@@ -237,8 +237,8 @@ class Program:
         return self.code, self.said()
 
     def said(self) -> bytes:
-        """Its output so far. The position, which it shares with us, stays."""
-        return os.pread(self.out.fileno(), os.fstat(self.out.fileno()).st_size, 0)
+        """Its output so far, without Godwit's notice of its loss. The position, which it shares with us, stays."""
+        return re.sub(rb'godwit: .* was lost with .*\n', b'', os.pread(self.out.fileno(), os.fstat(self.out.fileno()).st_size, 0))
 
     def descendants(self):
         """The process and those below it, without a look at all others. One may be missed while its sibling ends: proc(5)."""
