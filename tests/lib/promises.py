@@ -13,6 +13,7 @@ import glob
 import json
 import os
 import random
+import re
 import secrets
 import select
 import shutil
