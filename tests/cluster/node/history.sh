@@ -126,7 +126,7 @@ wait_for "a loss is told although other things have happened since" 5 told # a v
 row() { on n3 godwit top --once | tr -s ' ' | grep -qF "$pid n1 n2 - - - lost first 1000"; }
 wait_for "each lost one keeps a row, seen from any node" 5 row
 wait_quietly 60 test -s "$work/piped/status"
-is "nothing of it in a file" "" "$(cat "$work/piped/err")"
+has "without a terminal, standard error names the loss" "was lost with n2" "$(cat "$work/piped/err")"
 gone() { ! seen n3 godwit ps --cluster 2>/dev/null | grep -q ' n2 '; }
 wait_for "what was lost is not there any more" 5 gone
 
