@@ -25,6 +25,7 @@
 #include "home/task/fork.h"
 #include "home/core/heartbeat.h"
 #include "home/signal/ignored_signals.h"
+#include "home/move/pause.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/move/retry.h"
@@ -115,6 +116,8 @@ static void on_signal(void *arg, int signo)
 		loans_broken(s);
 	} else if (s->host[0])
 		call_home(s);
+	else if (pause_keeps_shepherd(s))
+		shepherd_end(s, HELPER_END_HOME, REASON_LEAVING, "the pause of process %d is ended by SIGTERM", s->pid);
 	else
 		_exit(0);
 }
@@ -132,8 +135,14 @@ static void on_order_deadline(void *arg)
 {
 	struct shepherd *s = arg;
 
-	if (!s->host[0])
+	if (!s->host[0] && !pause_keeps_shepherd(s))
 		shepherd_end(s, HELPER_END_HOME, REASON_TIMEOUT, "no order came for process %d", s->pid);
+}
+
+static void after_event(void *arg)
+{
+	if (!pause_step(arg))
+		shepherd_step(arg);
 }
 
 int shepherd_begin(struct shepherd *s)
@@ -148,7 +157,7 @@ int shepherd_begin(struct shepherd *s)
 	(void)sigaddset(&set, MAILBOX_SIGNAL);
 	checkpoints_begin(s);
 	spill_forget(s);
-	loop_after_each(s->loop, shepherd_step, s);
+	loop_after_each(s->loop, after_event, s);
 	return r < 0 ? r : loop_add_signals(s->loop, &set, on_signal, s);
 }
 
@@ -165,7 +174,7 @@ static bool make_parts(struct shepherd *s)
 	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
 	       (s->owners = idmap_new()) && (s->undo = undo_new()) &&
 	       (s->checkpoints = checkpoints_new(s->undo, shepherd_say)) && (s->spill = calloc(1, sizeof(*s->spill))) &&
-	       (s->wish = calloc(1, sizeof(*s->wish)));
+	       (s->wish = calloc(1, sizeof(*s->wish))) && (s->pause = pause_new());
 }
 
 static jmp_buf outermost;

@@ -14,7 +14,7 @@ home_sources = files(
   'memory/dedup.c', 'memory/exclusive_shm.c', 'memory/file_pages.c', 'memory/leases.c', 'memory/map.c', 'memory/mappings.c',
     'memory/nscd.c', 'memory/shared_objects.c', 'memory/unmapped.c',
   'move/comehome.c', 'move/freeze.c', 'move/freeze_guest.c', 'move/leave.c', 'move/linger.c', 'move/next_host.c', 'move/per_cpu.c',
-    'move/postcopy.c', 'move/precopy.c', 'move/relay.c', 'move/retry.c', 'move/room.c', 'move/spill.c',
+    'move/pause.c', 'move/postcopy.c', 'move/precopy.c', 'move/relay.c', 'move/retry.c', 'move/room.c', 'move/spill.c',
   'signal/actions.c', 'signal/cpu_faults.c', 'signal/ignored_signals.c', 'signal/jobctl.c', 'signal/signals.c',
   'spill/keeper.c', 'spill/store.c',
   'task/exec.c', 'task/follow.c', 'task/fork.c', 'task/limit.c', 'task/maxrss.c', 'task/preexec.c', 'task/procfs.c', 'task/remote_memory.c',

@@ -11,10 +11,12 @@
 #include "home/core/deputy.h"
 #include "home/loan/late_errors.h"
 #include "home/loan/loans.h"
+#include "home/memory/shared_objects.h"
 #include "home/move/leave.h"
 #include "home/core/link.h"
 #include "home/core/undo.h"
 #include "home/move/next_host.h"
+#include "home/move/pause.h"
 #include "home/move/postcopy.h"
 #include "home/move/precopy.h"
 #include "home/move/relay.h"
@@ -262,6 +264,7 @@ void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, cons
 	struct buf b;
 	va_list ap;
 
+	pause_release(s);
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
@@ -337,6 +340,8 @@ static int refuse_move(const struct shepherd *s, const struct wire_helper_move *
 		return err_reason(e, REASON_FAULT, -EIO, "fault point shep-ordered");
 	if (m->dry_run)
 		return 0;
+	if (pause_refuse_move(s, e) < 0)
+		return e->code;
 	if (s->host[0] && !s->link)
 		return err_reason(e, REASON_BUSY, -EAGAIN, "process %d is just being born on %s", s->pid, s->host);
 	if (s->lent || s->shares)
@@ -351,11 +356,17 @@ static int refuse_move(const struct shepherd *s, const struct wire_helper_move *
 static void answer_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
 {
 	uint64_t estimate_ns = (ESTIMATE_FIXED_US + s->move_bytes / ESTIMATE_BYTES_PER_US) * NSEC_PER_USEC;
+	/* After a move that got further than the inspection, a pause needs a new shepherd. */
+	bool stays_paused = pause_is_ordered(s) && (m->dry_run || s->facts.n);
 
 	target_lost(s, m, e);
 	if (m->dry_run) /* an estimate of the whole, too, instead of the time that looking took */
 		s->orders->begun_ns = clock_mono_ns() - estimate_ns - ESTIMATE_FIXED_US * NSEC_PER_USEC;
 	shepherd_say_moved(s, e, m->dry_run ? estimate_ns : s->freeze_ns);
+	if (stays_paused) {
+		shared_objects_drop(s);
+		return;
+	}
 	if (!s->host[0])
 		shepherd_end(s, HELPER_END_HOME, e->reason, "process %d stays home%s%s", s->pid, e->code ? ": " : "",
 			     e->code ? e->text : "");
@@ -460,7 +471,7 @@ static int tell_sentence(struct shepherd *s, const uint8_t *body, size_t n)
 		return r;
 	(void)!wire_str_copy(text, sizeof(text), m.sentence);
 	tty_notice_owner(s->pid, "%s", text);
-	if (!s->host[0])
+	if (!s->host[0] && !pause_keeps_shepherd(s))
 		shepherd_end(s, HELPER_END_HOME, REASON_NONE, "process %d stays home", s->pid);
 	return 0;
 }
@@ -495,6 +506,7 @@ static const struct order {
     {WIRE_HELPER_MOVE, note_move},
     {WIRE_HELPER_TRACE_ON, set_trace},
     {WIRE_HELPER_ROOM, room_told},
+    {WIRE_HELPER_PAUSE, pause_ordered},
     {WIRE_HELPER_MEASURE, room_measure},
     {WIRE_HELPER_SETTINGS, apply_settings},
     {WIRE_HELPER_TELL, tell_sentence},
@@ -503,6 +515,11 @@ static const struct order {
     {WIRE_HELPER_CHECKPOINT, checkpoint_wanted},
     {WIRE_HELPER_KEEPER, spill_order_keeper},
 };
+
+static bool outlives_daemon(const struct shepherd *s)
+{
+	return s->host[0] || pause_is_ordered(s);
+}
 
 static void look_for_daemon(struct shepherd *s)
 {
@@ -526,7 +543,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		next_host_drop(s);
 		room_daemon_gone(s);
 		checkpoints_daemon_gone(s);
-		if (!s->host[0])
+		if (!outlives_daemon(s))
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
 				     s->pid);
 		look_for_daemon(s);
@@ -547,8 +564,9 @@ static void on_helper(void *arg, int fd, uint32_t events)
 
 static int say_hello(struct shepherd *s, uint64_t link_id)
 {
+	enum helper_state at_home = pause_is_ordered(s) ? HELPER_PAUSED : HELPER_HOME;
 	struct wire_helper_hello m = {.kind = HELPER_SHEPHERD,
-				      .state = s->host[0] ? HELPER_AWAY : HELPER_HOME,
+				      .state = s->host[0] ? HELPER_AWAY : at_home,
 				      .pid = s->pid,
 				      .start_time = s->start_time,
 				      .home = wire_str(s->orders->home),
@@ -592,14 +610,14 @@ void shepherd_connect_helper(void *arg)
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", s->run_dir);
 	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
-	if (s->orders->helper >= 0 && s->host[0])
+	if (s->orders->helper >= 0 && outlives_daemon(s))
 		prove_rights(s->orders->helper);
 	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper, 0) < 0)
 		disconnect(s->orders);
 	s->status_due |= s->host[0] != '\0'; /* a new daemon knows nothing, not even of one that rests */
 	if (s->orders->helper >= 0)
 		return;
-	if (!s->host[0])
+	if (!outlives_daemon(s))
 		shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd cannot be reached");
 	look_for_daemon(s);
 }

@@ -155,9 +155,11 @@ static void check_tracer(struct inspect *x, pid_t tracer)
 {
 	struct proc_stat st = {0};
 
-	if (tracer && proc_read_stat(tracer, &st) == 0 && strcmp(st.comm, SHEPHERD_REST_COMM) == 0)
+	if (tracer == getpid())
+		x->is_our_tracee = true;
+	else if (tracer && proc_read_stat(tracer, &st) == 0 && strcmp(st.comm, SHEPHERD_REST_COMM) == 0)
 		add(x, REASON_BUSY, "a call that its last move has interrupted has yet to end");
-	else if (tracer && tracer != getpid() && strcmp(st.comm, SHEPHERD_COMM) == 0)
+	else if (tracer && strcmp(st.comm, SHEPHERD_COMM) == 0)
 		add(x, REASON_BUSY, "it has just been made by a process that is away");
 	else if (tracer)
 		add(x, REASON_TRACED, "process %d traces it", tracer);
@@ -626,7 +628,6 @@ static void check_vm_shared(struct inspect *x, pid_t pid, pid_t ppid)
 		add(x, REASON_VFORK, "it shares its memory with process %d", other);
 }
 
-/* The search takes milliseconds, so it is not repeated for a process that is frozen, and thus traced. */
 static void check_watchers(struct inspect *x, pid_t pid, pid_t ppid)
 {
 	pid_t profiler;
@@ -728,7 +729,9 @@ static int look(pid_t pid, struct inspect *ret, struct image_maps *maps, bool de
 	if (r < 0)
 		return r;
 	check_timed_waits(ret, pid);
-	check_watchers(ret, pid, ppid);
+	/* The search takes milliseconds, so it is not repeated for a process that is frozen for its move. */
+	if (!ret->is_our_tracee || !descriptors)
+		check_watchers(ret, pid, ppid);
 	check_rings(ret, pid, maps);
 	alone = alone_with_memory(pid, maps, &ret->shares_with);
 	at_home_choose(pid, maps, alone);

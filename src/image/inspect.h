@@ -34,6 +34,7 @@ struct inspect {
 	struct image_mm mm; /* brk is only known to the page here: start of the heap's mapping end */
 	uint64_t dirty_bytes; /* estimate of what a move sends */
 	pid_t shares_with; /* somebody who has some of its shared memory, too; 0: nobody is known */
+	bool is_our_tracee; /* The caller traces it, which is no reason against a move. */
 	bool rings; /* it has mapped an io_uring */
 	bool views; /* it has files of /proc open that tell of its memory or CPU time */
 };

@@ -10,7 +10,7 @@ node_sources = files(
   'host/admission.c', 'host/bounds.c', 'host/direct.c', 'host/drain.c', 'host/evict.c', 'host/exec.c', 'host/growth.c',
     'host/guest_memory.c', 'host/memcg_event.c', 'host/offers.c',
   'move/freezing.c', 'move/helpers.c', 'move/homecoming.c', 'move/move_count.c', 'move/move_offer.c', 'move/move_requests.c',
-    'move/moves.c', 'move/relink.c', 'move/roster.c', 'move/safety.c', 'move/spilling.c', 'move/stopped.c',
+    'move/moves.c', 'move/pause.c', 'move/relink.c', 'move/roster.c', 'move/safety.c', 'move/spilling.c', 'move/stopped.c',
     'move/vacancies.c',
   'process/accounts.c', 'process/automatic.c', 'process/call_counts.c', 'process/call_rate.c', 'process/children.c', 'process/claims.c',
     'process/estimates.c', 'process/job.c', 'process/job_limits.c', 'process/looks.c', 'process/processes.c', 'process/sample.c',

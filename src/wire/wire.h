@@ -101,6 +101,7 @@ enum helper_state {
 	HELPER_AWAY, /* it runs on a host */
 	HELPER_MOVING, /* a move is under way */
 	HELPER_PREPARING, /* an agent that waits for its guest */
+	HELPER_PAUSED, /* the shepherd holds the process at home; only in HELPER_HELLO */
 };
 
 /* How the user of a process, or itself, wants it to be treated; in HELPER_SETTINGS, LINK_PING and HELPER_STATUS. */

@@ -16,6 +16,8 @@
  * - status PID -> status PID HOST CALLS BROUGHT_HOME NAME=F/H...
  * - lend PID 0|1: may its hosts answer for its files? They may
  * - evict PID: the host that it was last moved to is short of memory
+ * - pause PID MS: HELPER_PAUSE, to a new shepherd if there is none
+ * - drop PID: the connection to its shepherd ends, as with the daemon; the shepherd connects again
  * - checkpoints PERCENT OPTIONS DIRECTORY: HELPER_CHECKPOINTS of all shepherds; at first they get none
  * - budget PID BYTES: HELPER_BUDGET for its agent
  * - keeper PID KEEPER BYTES: HELPER_KEEPER
@@ -85,6 +87,7 @@ struct shepherd {
 	int fd, agent; /* helper connections */
 	char host[65], status[16000];
 	uint64_t rss;
+	uint32_t pause_ms; /* to be ordered when it greets */
 };
 
 static struct {
@@ -310,6 +313,14 @@ static void prepared(const uint8_t *body, size_t n)
 	try_go(m);
 }
 
+static void order_pause(int fd, uint32_t ms)
+{
+	struct buf b = {0};
+
+	if (wire_helper_pause_encode(&(struct wire_helper_pause){.ms = ms}, &b) == 0)
+		send_to(fd, &b, -1);
+}
+
 /* Whom the connection belongs to. An order for a young child starts a shepherd, and its maker's may fork another. As in
  * godwitd, the first to greet counts: NULL for the other, which ends or comes again. */
 static struct shepherd *greeting_shepherd(int fd, pid_t pid)
@@ -326,6 +337,8 @@ static struct shepherd *greeting_shepherd(int fd, pid_t pid)
 		peer.pid = forked_of(fd)->helper;
 	else
 		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len);
+	if (s && s->used && s->pause_ms)
+		order_pause(fd, s->pause_ms);
 	if (s)
 		*s = (struct shepherd){.used = true, .hello = true, .pid = pid, .own_pid = peer.pid, .fd = fd};
 	return s;
@@ -758,6 +771,18 @@ static void command_move(pid_t pid, const char *host)
 	say("moved %d %s %d 0 0 0 the yard is full", pid, host, -ENOSPC);
 }
 
+static void command_pause(pid_t pid, uint32_t ms)
+{
+	struct shepherd *s;
+
+	ensure_shepherd(pid);
+	s = shepherd_of(pid);
+	if (s && s->hello)
+		order_pause(s->fd, ms);
+	else if (s)
+		s->pause_ms = ms;
+}
+
 static void set_compress(bool yes)
 {
 	char path[300];
@@ -805,9 +830,14 @@ static void command(char *line)
 	char a[64] = "", b[200] = "";
 	struct shepherd *s;
 	int pid = 0;
+	unsigned ms;
 
 	if (sscanf(line, "move %d %63s", &pid, a) == 2) {
 		command_move(pid, a);
+	} else if (sscanf(line, "pause %d %u", &pid, &ms) == 2) {
+		command_pause(pid, ms);
+	} else if (sscanf(line, "drop %d", &pid) == 1 && (s = shepherd_of(pid))) {
+		(void)shutdown(s->fd, SHUT_RDWR);
 	} else if (sscanf(line, "trace %d %63s", &pid, a) == 2 && (s = shepherd_of(pid))) {
 		struct wire_helper_trace_on m = {.on = strcmp(a, "on") == 0};
 		struct buf out;

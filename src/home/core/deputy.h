@@ -118,6 +118,7 @@ struct deputy {
 	int nice_told; /* to the present host; -1: nothing */
 	bool stood; /* the process was stopped, and this thread has not taken yet what signals have waited:
 		       signal/jobctl.c */
+	bool filtered; /* A seccomp filter may kill it for a call that it has not made itself: move/pause.c. */
 	bool unborn; /* not on the host yet: all signals are blocked */
 	uint64_t signals_given; /* handed over to its thread on the present host */
 	uint64_t signals_answered; /* of those, which it had at its last call or fault */

@@ -230,7 +230,7 @@ static int go_on(struct deputy *d)
 	struct sysc_piece piece;
 	int r = next_piece(d, d->part.nr, d->part.args, d->part.bytes, &piece);
 
-	if (r <= 0)
+	if (r <= 0 || (d->filtered && piece.nr != d->part.nr))
 		return 0;
 	d->call.piece = piece.len;
 	regs_set_call(&regs, REG_IP(&regs) - SYSCALL_SIZE, piece.nr, piece.args);

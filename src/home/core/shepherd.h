@@ -113,6 +113,7 @@ struct shepherd {
 	struct maxrss *maxrss;
 	struct next_host *next_host;
 	struct orders *orders;
+	struct pause *pause;
 	struct postcopy *postcopy;
 	struct precopy *precopy;
 	struct procfs *procfs;

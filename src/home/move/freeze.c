@@ -6,6 +6,7 @@
  * of this program end it. Must not: inject anything but brk(0) and a few questions.
  */
 #include "freeze.h"
+#include "pause.h"
 #include "home/core/deputy.h"
 #include "home/signal/ignored_signals.h"
 #include "home/task/remote_memory.h"
@@ -225,6 +226,45 @@ static int stop_all(struct shepherd *s, uint64_t deadline, struct err *e)
 	return r;
 }
 
+/* Unlike seize_new(), this passes over a thread that cannot be traced. Returns true if it has seized one. */
+static bool seize_traceable(struct shepherd *s, uint64_t deadline)
+{
+	_cleanup_free_ pid_t *tids = NULL;
+	ssize_t n = thread_list(s->pid, &tids);
+	size_t known = s->threads_n;
+
+	for (ssize_t i = 0; i < n; i++) {
+		struct deputy *d = threads_find(s, tids[i]) ? NULL : threads_add(s, tids[i]);
+
+		if (d && seize(d, deadline) < 0)
+			threads_remove(d);
+	}
+	return s->threads_n > known;
+}
+
+uint64_t freeze_without_waiting(struct shepherd *s)
+{
+	uint64_t deadline = clock_mono_ns() + FREEZE_NS, delivered = 0;
+
+	while (seize_traceable(s, deadline) && clock_mono_ns() < deadline)
+		;
+	/* The kernel tells of the main thread's end only after those of the others. */
+	for (size_t i = s->threads_n; i-- > 0;) {
+		struct deputy *d = s->threads[i];
+		int r = tracee_poll(&d->t);
+
+		if (r < 0 || d->t.stop == TRACEE_ENDED) {
+			threads_remove(d);
+		} else if (d->t.stop == TRACEE_CLONE) {
+			(void)pass_birth(d, deadline); /* It fails only for a thread that is killed. */
+		} else if (d->t.stop == TRACEE_SIGNAL && tracee_interrupt(&d->t) == 0) {
+			delivered |= 1ULL << (d->t.sig - 1);
+			(void)!tracee_resume(&d->t, TRACEE_CONT, d->t.sig);
+		}
+	}
+	return delivered;
+}
+
 /* One thread, to a stop with no signal under way. */
 static int stop_thread(struct deputy *d, uint64_t deadline, struct err *e)
 {
@@ -313,7 +353,8 @@ int freeze_process(struct shepherd *s, struct err *e)
 	int r;
 
 	s->frozen_ns = clock_mono_ns();
-	threads_clear(s);
+	if (!pause_hand_over(s))
+		threads_clear(s);
 	r = stop_all(s, deadline, e);
 	/* Nobody traces a child that was made away from home while it passes to a shepherd of its own. */
 	if (r == 0 && tracee_get_regs(main_tracee(s), &regs) == 0 && deputy_sleeps(&regs))

@@ -9,6 +9,9 @@
 #include "home/core/shepherd.h"
 
 int freeze_process(struct shepherd *s, struct err *e) _must_check_;
+/* Asks every thread that can be traced to stop, and takes the stops and ends that have come since the last call.
+ * Returns the signals that threads were just being delivered, as bits. Their handlers have not begun. */
+uint64_t freeze_without_waiting(struct shepherd *s);
 /* Notes what the image needs of them, and leaves them as they were. */
 int freeze_take(struct shepherd *s, struct err *e) _must_check_;
 /* A thread that has yet to stop becomes DEPUTY_LATE: let go now, it would find its call cut short, or our registers. */

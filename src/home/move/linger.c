@@ -46,6 +46,12 @@ static void look_at_threads(struct shepherd *s)
 	}
 }
 
+bool linger_step(struct shepherd *s)
+{
+	look_at_threads(s);
+	return any_left(s);
+}
+
 /* Godwit ends here: a call returns what it has done, as after any stop. A thread with our registers would be killed. */
 static void cut_short(struct shepherd *s)
 {

@@ -5,6 +5,7 @@
 
 #include "home/core/shepherd.h"
 
+bool linger_step(struct shepherd *s); /* Lets those go that are ready. Returns true if any is left. */
 void linger_finish(struct shepherd *s); /* waits for those, and lets them go */
 
 #endif

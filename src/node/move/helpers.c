@@ -32,6 +32,7 @@
 #include "move_requests.h"
 #include "node/cluster/members.h"
 #include "moves.h"
+#include "pause.h"
 #include "node/host/direct.h"
 #include "node/core/node.h"
 #include "node/host/offers.h"
@@ -97,6 +98,7 @@ static void helper_lost(struct helper *h)
 	if (h->greeted && h->kind == HELPER_SHEPHERD) {
 		lifecycle_shepherd_gone(h);
 		moves_helper_lost(h);
+		pause_shepherd_gone(h);
 	} else if (h->greeted) {
 		/* It left before the answer to our wish came: then this is the answer. */
 		if (h->evicting)
@@ -284,6 +286,7 @@ static void greet_shepherd(struct helper *h)
 	family_find(t);
 	tracked_tell_shepherd(t);
 	homecoming_greet(h);
+	pause_shepherd_came(t);
 	if (h->state == HELPER_AWAY) {
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
@@ -605,6 +608,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		return on_forked(h, &m.forked, fd);
 	else
 		return -EPROTO;
+	if (type == WIRE_HELPER_MOVED)
+		pause_shepherd_moved(h);
 	return 0;
 }
 

@@ -39,6 +39,13 @@ struct protection { /* what `godwit run` has chosen for a family */
 struct json_t;
 void protection_set_outputs(struct protection *p, const struct json_t *list); /* What the list lacks becomes 0. */
 
+/* Only move/pause.c writes it. */
+struct pause_order {
+	uint64_t until_ns; /* 0: there is no order */
+	uint64_t launched_ns; /* when a shepherd was requested for it; 0: none is awaited */
+	bool may_relaunch; /* A shepherd that ends is replaced at once, but only once for each pause_begin(). */
+};
+
 enum frozen_until { UNTIL_ROOM, UNTIL_MUCH_ROOM, UNTIL_MOVED };
 
 /* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
@@ -76,6 +83,7 @@ struct tracked {
 	struct call_counts call_counts;
 	unsigned stuck; /* why it could not be brought home when that was tried last, 0: it was not */
 	struct homecoming homecoming;
+	struct pause_order pause;
 	struct charged charged;
 	struct usage usage; /* lately; since the last exec that was seen */
 	/* calls for a second of CPU time */
