@@ -589,6 +589,7 @@ int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 	r = s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
 	loans_note_new_daemon(s);
 	late_errors_tell_daemon(s);
+	room_daemon_came(s);
 	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() is next */
 }
 

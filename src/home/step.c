@@ -13,7 +13,7 @@
  *   STEP_HOME     the process must come home, and can
  *   STEP_ORDERED  it was told to, and its memory is there
  *   STEP_PUT_OFF  the order that was put off can be carried out
- *   STEP_STAY     its host has sent it home, where it has no room
+ *   STEP_STAY     its host has sent it home, where no room is granted
  *   STEP_SPILL    its host is short of memory, and it may spill
  *   STEP_CHECKPOINT  one is due, and nothing else
  *
@@ -212,14 +212,17 @@ void shepherd_step(void *arg)
 			checkpoint_take(s);
 			break;
 		case STEP_HOME:
-			come_home(s, s->wish->reason);
+			if (room_admits_wish(s))
+				come_home(s, s->wish->reason);
 			break;
 		case STEP_ORDERED:
 			tried = next; /* if it fails, it is tried again after the next event */
 			come_home(s, REASON_REQUESTED);
 			break;
 		case STEP_STAY:
-			room_stay(s);
+			disk_take_evicted(s);
+			if (s->wish->room.stays)
+				room_stay(s);
 			break;
 		default:
 			take_order(s, ORDER_PUT_OFF);

@@ -96,7 +96,7 @@ class Staged(contextlib.ExitStack):
         os.kill(self.y.helpers(self.pid)[1], signal.SIGKILL)
 
     def survives(self, death: Callable[[], None] | None = None) -> None:
-        """Without a daemon it goes on at home."""
+        """The yard grants the memory, so it goes on at home."""
         before, trips = len(self.y.went_back.get(self.pid, [])), promises.trips(self.y, self.p)
         assert self.is_safe(), f'it is not safe: {self.y.safety.get(self.pid)}'
         (death or self.kill_host)()
@@ -143,6 +143,8 @@ def main(cases: dict[str, Callable[[Yard], None]]) -> None:
             finally:
                 y.send('fault shepherd -')
                 y.send('fault agent -')
+                y.send('room yes')
+                y.send('listen 1')
         y = promises.start_yard()
         names = promises.names_of(argv)
         promises.each_case(y, [(name, lambda case=case: one(case)) for name, case in cases.items() if not names or name.split()[0] in names])

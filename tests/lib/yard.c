@@ -18,6 +18,9 @@
  * - evict PID: the host that it was last moved to is short of memory
  * - pause PID MS: HELPER_PAUSE, to a new shepherd if there is none
  * - drop PID: the connection to its shepherd ends, as with the daemon; the shepherd connects again
+ * - room yes|no|silent: the answer to HELPER_ROOM_ASK, at first yes -> asked PID, for each that is not granted
+ * - grant PID: a late yes
+ * - listen 0|1: can helpers connect? They can
  * - checkpoints PERCENT OPTIONS DIRECTORY: HELPER_CHECKPOINTS of all shepherds; at first they get none
  * - budget PID BYTES: HELPER_BUDGET for its agent
  * - keeper PID KEEPER BYTES: HELPER_KEEPER
@@ -101,6 +104,7 @@ static struct {
 		char directory[200];
 	} checkpoints;
 	bool no_openers, no_short_cuts;
+	bool no_room, silent;
 	uint16_t port;
 	int64_t ahead_ns;
 	int listen_tcp;
@@ -581,6 +585,24 @@ static void trace(int fd, const uint8_t *body, size_t n)
 	}
 }
 
+static void tell_room(int fd, enum helper_room room, bool answers)
+{
+	struct buf b = {0};
+
+	if (wire_helper_room_encode(&(struct wire_helper_room){.room = (uint8_t)room, .answers = answers}, &b) == 0)
+		send_to(fd, &b, -1);
+}
+
+static void room_asked(int fd)
+{
+	if (!y.silent)
+		tell_room(fd, y.no_room ? HELPER_ROOM_NO : HELPER_ROOM_YES, true);
+	for (const struct shepherd *s = y.shepherds; y.no_room && s < y.shepherds + SLOTS; s++) {
+		if (s->used && s->fd == fd)
+			say("asked %d room", s->pid);
+	}
+}
+
 struct connection {
 	struct loop_watch *watch;
 };
@@ -674,7 +696,11 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		say_safety(fd, h.type, body, h.length);
 		break;
 	case WIRE_HELPER_SPILL:
+		tell_room(fd, HELPER_ROOM_YES, false);
 		say_spill(fd, body, h.length);
+		break;
+	case WIRE_HELPER_ROOM_ASK:
+		room_asked(fd);
 		break;
 	case WIRE_HELPER_TRACE:
 		trace(fd, body, h.length);
@@ -794,6 +820,15 @@ static void set_compress(bool yes)
 		perror(path);
 }
 
+static void set_listen(bool yes)
+{
+	char path[300], aside[300];
+
+	(void)snprintf(path, sizeof(path), "%s/helper.sock", y.dir);
+	(void)snprintf(aside, sizeof(aside), "%s/helper.aside", y.dir);
+	(void)rename(yes ? aside : path, yes ? path : aside);
+}
+
 /* False: it is none of those about checkpoints and spilling. */
 static bool command_rescue(const char *line)
 {
@@ -836,6 +871,13 @@ static void command(char *line)
 		command_move(pid, a);
 	} else if (sscanf(line, "pause %d %u", &pid, &ms) == 2) {
 		command_pause(pid, ms);
+	} else if (sscanf(line, "room %63s", a) == 1) {
+		y.no_room = strcmp(a, "yes") != 0;
+		y.silent = strcmp(a, "silent") == 0;
+	} else if (sscanf(line, "grant %d", &pid) == 1 && (s = shepherd_of(pid))) {
+		tell_room(s->fd, HELPER_ROOM_YES, true);
+	} else if (sscanf(line, "listen %63s", a) == 1) {
+		set_listen(*a != '0');
 	} else if (sscanf(line, "drop %d", &pid) == 1 && (s = shepherd_of(pid))) {
 		(void)shutdown(s->fd, SHUT_RDWR);
 	} else if (sscanf(line, "trace %d %63s", &pid, a) == 2 && (s = shepherd_of(pid))) {
@@ -981,6 +1023,7 @@ int main(int argc, char **argv)
 	(void)snprintf(gate, sizeof(gate), "%s/" GATE_SOCKET, y.dir);
 	start_gate(gate);
 	(void)loop_run(y.loop);
+	set_listen(true);
 	(void)unlink(gate);
 	(void)unlink(path);
 	(void)snprintf(path, sizeof(path), "%s/digests", y.dir); /* src/image/twin.c */

@@ -11,6 +11,7 @@
 #include "home/core/deputy.h"
 #include "home/core/heartbeat.h"
 #include "home/core/link.h"
+#include "home/core/tty_notice.h"
 #include "home/loan/loans.h"
 #include "home/memory/unmapped.h"
 #include "home/move/leave.h"
@@ -26,6 +27,7 @@
 #include "image_file.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "wire/reasons.h"
 
 void disk_replace_host(struct shepherd *s, struct link *file)
@@ -93,6 +95,26 @@ int disk_freeze(struct shepherd *s, struct err *e)
 	link_free(take_ptr(c->next));
 	c->untold = true;
 	return r;
+}
+
+void disk_take_evicted(struct shepherd *s)
+{
+	char host[sizeof(s->host)];
+	struct err e = {0};
+
+	if (!room_wants_disk(s))
+		return;
+	memcpy(host, s->host, sizeof(host));
+	if (disk_freeze(s, &e) < 0) {
+		log_warn("process %d cannot be frozen: %s", s->pid, e.text);
+		return;
+	}
+	log_warn("process %d has left %s for the disk, as godwitd does not answer", s->pid, host);
+	tty_notice_owner(s->pid,
+			 "%s (process %d) had to leave %s, and godwitd does not answer. It is frozen on disk, and goes "
+			 "on when godwitd has found room for it.",
+			 s->facts.comm, s->pid, host);
+	room_evicted(s, REASON_THAWED);
 }
 
 bool disk_has_signal(const struct shepherd *s)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files that the process maps and does not write by that mapping: on a host it would never see what is written there.
- * Promise: as long as it is away nobody can write them; who wants to is held up by the kernel until it is home, which
- * takes some ms. Must not: hold a lease on a file that nobody needs on a host any more, once the process is home.
+ * Promise: as long as it is on a host nobody can write them; who wants to is held up by the kernel until it is home,
+ * which takes some ms. Must not: hold a lease on a file that nobody needs on a host any more, once the process is home.
  *
  * A read lease (base/leases.h) is only given while nobody has the file open for writing, or mapped so. An open() for
  * writing waits until it is given back, of which SIGIO tells.
+ *
+ * A process on disk reads nothing, and its image has no clean pages of files. So it gives a lease up for a writer.
  *
  * Private mappings of programs, libraries and packaged files get no lease. Every process has dozens, and to write such
  * a file in place crashes it at home, too.
@@ -43,6 +45,7 @@ struct shepherd_lease {
 	dev_t dev;
 	ino_t ino;
 	uint32_t file; /* in s->maps; 0: it has not been mapped */
+	bool given_up; /* while the process was on disk */
 };
 
 struct leases {
@@ -389,14 +392,44 @@ int leases_inherit(struct shepherd *s)
 bool leases_any_broken(const struct shepherd *s)
 {
 	for (size_t i = 0; i < s->leases->n; i++) {
-		if (lease_is_broken(s->leases->v[i].fd))
+		if (!s->leases->v[i].given_up && lease_is_broken(s->leases->v[i].fd))
 			return true;
 	}
 	return false;
 }
 
+static void give_up_broken(struct leases *all)
+{
+	for (struct shepherd_lease *l = all->v; l < all->v + all->n; l++) {
+		if (l->given_up || !lease_is_broken(l->fd))
+			continue;
+		lease_drop(l->fd);
+		l->given_up = true;
+	}
+}
+
+int leases_take_again(struct shepherd *s, struct err *e)
+{
+	for (struct shepherd_lease *l = s->leases->v; l < s->leases->v + s->leases->n; l++) {
+		char link[40], name[ERR_TEXT_MAX / 2];
+
+		l->given_up = l->given_up && lease_take(l->fd) < 0;
+		if (!l->given_up)
+			continue;
+		(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", l->fd);
+		return err_reason(e, REASON_SHARED_MEMORY, -EBUSY,
+				  "process %d (%s) can only go home: it maps %s for reading, which others may write",
+				  s->pid, s->facts.comm, maps_link_name(link, name, sizeof(name)));
+	}
+	return 0;
+}
+
 void leases_broken(struct shepherd *s)
 {
+	if (shepherd_on_disk(s)) {
+		give_up_broken(s->leases);
+		return;
+	}
 	if (!s->host[0] || !leases_any_broken(s))
 		return;
 	log_info("process %d is wanted at home: somebody opens a file for writing that it maps", s->pid);

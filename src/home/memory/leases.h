@@ -21,6 +21,8 @@ void leases_drop(struct shepherd *s); /* the process is home */
 void leases_drop_unmapped(struct shepherd *s); /* those of files that s->maps no longer has */
 int leases_inherit(struct shepherd *s) _must_check_; /* we are the shepherd of a child now */
 bool leases_any_broken(const struct shepherd *s); /* somebody has tried to open one for writing */
-void leases_broken(struct shepherd *s); /* if one is, the process comes home */
+void leases_broken(struct shepherd *s); /* If one is, a guest comes home, and a process on disk gives it up. */
+/* Takes those that were given up on disk, before the process goes to a host. -EBUSY: somebody may write the file. */
+int leases_take_again(struct shepherd *s, struct err *e) _must_check_;
 
 #endif

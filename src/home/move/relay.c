@@ -7,6 +7,7 @@
  * second. The daemon first orders the guest to where it is: that order is answered when all its memory is there.
  */
 #include "relay.h"
+#include "home/memory/leases.h"
 #include "home/messages.h"
 #include "retry.h"
 #include "comehome.h"
@@ -144,6 +145,8 @@ static int stop_for_host(struct shepherd *s, enum freeze_kind how, struct err *e
 {
 	int r = shepherd_stop_guest(s, how, e);
 
+	if (r == 0 && shepherd_on_disk(s)) /* A signal that is held would bring it home without a grant. */
+		shepherd_put_signals_back(s);
 	return r == 0 && s->lets_signal_in ? take_home_for_signal(s, e) : r;
 }
 
@@ -216,8 +219,10 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 {
 	_cleanup_link_ struct link *to = NULL;
 	bool left = false;
-	int r = next_host_link(s, order, &to, e);
+	int r = leases_take_again(s, e);
 
+	if (r == 0)
+		r = next_host_link(s, order, &to, e);
 	if (r != 0)
 		return r;
 	r = spill_all(s, e);

@@ -2,8 +2,13 @@
 /*
  * A host that is short of memory or shuts down sends its guest home past both daemons, and SIGTERM calls it home. The
  * process itself needs neither, so godwitd is asked whether it fits (node/move/homecoming.c).
- * Promise: a guest that its host holds for that is moved or let go in time, whatever godwitd does. Without an answer,
- * godwitd's last word holds. Must not: delay a process that needs home for a call or a signal.
+ * Promise: a process on disk comes home only with memory that godwitd has granted for it, whoever wants it there. A
+ * guest that its host holds is moved or let go in time, whatever godwitd does. Must not: delay a guest that needs home
+ * for a call or a signal.
+ *
+ * Without an answer, a process on disk waits for one, and an evicted guest is frozen on disk to wait there. Only a
+ * guest that SIGTERM calls goes by what godwitd said last: its shepherd is about to be killed, so it cannot wait
+ * anywhere.
  *
  *   MEASURES   waits for LINK_PONG, as a guest that outgrows its host is larger than its last figures say
  *   ASKED      waits for HELPER_ROOM
@@ -12,14 +17,21 @@
  * What a guest allocates during its move is not foreseen.
  */
 #include "room.h"
+#include "home/core/deputy.h"
+#include "home/core/end.h"
 #include "home/core/heartbeat.h"
+#include "home/spill/keeper.h"
+#include "home/task/preexec.h"
 #include "next_host.h"
 #include "home/orders.h"
+#include "postcopy.h"
 #include "precopy.h"
 #include "relay.h"
+#include "retry.h"
 #include "home/step.h"
 
 #include <errno.h>
+#include <signal.h>
 
 #include "base/clock.h"
 #include "base/freezer.h"
@@ -30,6 +42,8 @@
 #define ANSWER_NS (5 * NSEC_PER_SEC)
 #define ELSEWHERE_NS (60 * NSEC_PER_SEC)
 #define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
+#define POSTPONED_MOST 20
+#define SHUTDOWN_NS (20 * NSEC_PER_SEC) /* A daemon that is only restarted is back long before. */
 
 /* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
  * comes. */
@@ -45,15 +59,18 @@ static void call_home(struct shepherd *s)
 static void decide(struct shepherd *s)
 {
 	struct room *r = &s->wish->room;
+	bool on_disk = shepherd_on_disk(s), granted = r->answer == ROOM_GRANTED;
+	bool did_fit = r->answer == ROOM_UNANSWERED && !r->none && !on_disk && !r->evicted;
 
 	loop_remove(take_ptr(r->timer));
 	r->state = ROOM_CALM;
-	r->stays = r->none && r->evicted && !shepherd_on_disk(s);
-	if (!r->none && r->evicted && (!s->wish->stands || s->wish->optional))
+	r->stays = !granted && r->evicted && !on_disk;
+	r->may_thaw = granted && on_disk;
+	if (granted && r->evicted && (!s->wish->stands || s->wish->optional))
 		shepherd_want_home(s, r->evicted, 0);
-	else if (!r->none && r->called && s->host[0])
+	else if ((granted || did_fit) && r->called && s->host[0])
 		call_home(s);
-	r->called = false;
+	r->called &= on_disk && r->answer == ROOM_UNANSWERED; /* The next daemon is asked. */
 }
 
 static void on_late(void *arg);
@@ -76,7 +93,8 @@ static void ask(struct shepherd *s)
 
 	buf_init(&b, 0);
 	r->state = ROOM_ASKED;
-	if (r->judged && wire_helper_room_ask_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0)
+	r->answer = ROOM_UNANSWERED;
+	if (orders_connection(s) >= 0 && wire_helper_room_ask_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0)
 		await(s, ANSWER_NS);
 	else
 		decide(s);
@@ -94,7 +112,8 @@ static void on_late(void *arg)
 	}
 	if (r->state != ROOM_CALM)
 		log_warn("godwitd has not said in time where process %d has room", s->pid);
-	decide(s);
+	if (r->state != ROOM_ASKED || !shepherd_on_disk(s)) /* On disk, a late answer does as well. */
+		decide(s);
 }
 
 void room_evicted(struct shepherd *s, unsigned reason)
@@ -102,9 +121,11 @@ void room_evicted(struct shepherd *s, unsigned reason)
 	struct room *r = &s->wish->room;
 
 	r->evicted = reason;
+	r->postponed = 0;
 	if (r->state != ROOM_CALM)
 		return;
 	if (shepherd_on_disk(s)) {
+		shepherd_say_status(s); /* godwitd may not know yet where the process is. */
 		ask(s);
 		return;
 	}
@@ -113,11 +134,45 @@ void room_evicted(struct shepherd *s, unsigned reason)
 	await(s, MEASURE_NS);
 }
 
+/* Godwit and the process have both been told to end, and no daemon is left to grant the memory for its handler. */
+static void on_shutdown_late(void *arg)
+{
+	struct shepherd *s = arg;
+	struct room *r = &s->wish->room;
+
+	r->shutdown_timer = NULL;
+	if (!shepherd_on_disk(s) || !r->called)
+		return;
+	if (orders_connection(s) < 0 && inspect_pending(s->pid, SIGTERM))
+		deputy_kill(s, REASON_NO_DAEMON,
+			    "it has got SIGTERM, and godwitd is not running to find memory for it");
+	r->shutdown_timer = loop_add_timer(s->loop, clock_mono_ns() + SHUTDOWN_NS, on_shutdown_late, s);
+}
+
 void room_called(struct shepherd *s)
 {
-	s->wish->room.called = true;
-	if (s->wish->room.state == ROOM_CALM)
+	struct room *r = &s->wish->room;
+
+	r->called = true;
+	if (shepherd_on_disk(s) && !r->shutdown_timer)
+		r->shutdown_timer = loop_add_timer(s->loop, clock_mono_ns() + SHUTDOWN_NS, on_shutdown_late, s);
+	if (r->state == ROOM_CALM)
 		ask(s);
+}
+
+bool room_admits_wish(struct shepherd *s)
+{
+	unsigned reason = s->wish->reason;
+	bool admits = s->wish->room.may_thaw || !shepherd_on_disk(s);
+
+	s->wish->room.may_thaw = false;
+	if (admits)
+		return true;
+	retry_drop_wish(s);
+	if (deputy_idle_all(s) < 0) /* The wish may have kept them stopped. */
+		deputy_lost(s, "a deputy cannot be resumed");
+	room_evicted(s, reason);
+	return false;
 }
 
 int room_measure(struct shepherd *s, const uint8_t *body, size_t n)
@@ -148,14 +203,15 @@ void room_measured(struct shepherd *s, uint64_t ping_id)
 int room_told(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct room *r = &s->wish->room;
+	bool waits_on_disk = shepherd_on_disk(s) && r->evicted;
 	struct wire_helper_room m;
 
 	if (wire_helper_room_decode(&m, body, n) < 0)
 		return -EPROTO;
-	r->judged = true;
 	r->none = m.room != HELPER_ROOM_YES;
-	if (!m.answers || (r->state != ROOM_ASKED && r->state != ROOM_ELSEWHERE))
+	if (!m.answers || (r->state != ROOM_ASKED && r->state != ROOM_ELSEWHERE && !waits_on_disk))
 		return 0;
+	r->answer = r->none ? ROOM_REFUSED : ROOM_GRANTED;
 	r->state = ROOM_ELSEWHERE;
 	if (m.room == HELPER_ROOM_WAIT)
 		await(s, ELSEWHERE_NS);
@@ -166,10 +222,20 @@ int room_told(struct shepherd *s, const uint8_t *body, size_t n)
 
 void room_daemon_gone(struct shepherd *s)
 {
-	s->wish->room.judged = false;
-	s->wish->room.daemon_ping_id = 0;
-	if (s->wish->room.state != ROOM_CALM)
+	struct room *r = &s->wish->room;
+
+	r->daemon_ping_id = 0;
+	r->answer = ROOM_UNANSWERED;
+	if (r->state == ROOM_ASKED || r->state == ROOM_ELSEWHERE)
 		decide(s);
+}
+
+void room_daemon_came(struct shepherd *s)
+{
+	const struct room *r = &s->wish->room;
+
+	if (shepherd_on_disk(s) && (r->evicted || r->called))
+		ask(s);
 }
 
 void room_guest_freezes(struct shepherd *s)
@@ -177,12 +243,28 @@ void room_guest_freezes(struct shepherd *s)
 	struct room *r = &s->wish->room;
 
 	r->evicted = 0;
-	r->stays = false;
+	r->stays = r->may_thaw = false;
 	if (r->called && r->state == ROOM_ASKED)
 		return;
 	loop_remove(take_ptr(r->timer));
 	r->state = ROOM_CALM;
 	r->called = false;
+}
+
+/* A keeper on disk would hold up the process whose pages it has. */
+static bool belongs_on_disk(const struct shepherd *s)
+{
+	return s->wish->room.answer == ROOM_UNANSWERED && strcmp(s->facts.comm, KEEPER_COMM) != 0;
+}
+
+static bool may_freeze_now(const struct shepherd *s)
+{
+	return !s->shares && !preexec_any(s) && !postcopy_under_way(s) && !next_host_is_awaited(s);
+}
+
+bool room_wants_disk(const struct shepherd *s)
+{
+	return belongs_on_disk(s) && may_freeze_now(s) && !freezer_holds(s->pid);
 }
 
 void room_stay(struct shepherd *s)
@@ -196,7 +278,12 @@ void room_stay(struct shepherd *s)
 		await(s, THAW_LOOK_NS);
 		return;
 	}
-	log_info("process %d remains on %s although %s: home has no room", s->pid, s->host, reason_sentence(reason));
+	if (belongs_on_disk(s) && !may_freeze_now(s) && r->postponed++ < POSTPONED_MOST) {
+		await(s, THAW_LOOK_NS);
+		return;
+	}
+	log_info("process %d remains on %s although %s: home has granted no room", s->pid, s->host,
+		 reason_sentence(reason));
 	if (shepherd_let_stay(s, &e) < 0)
 		log_warn("process %d was not let go in order: %s", s->pid, e.text);
 }

@@ -8,13 +8,15 @@
 /* Only room.c writes it. */
 struct room {
 	enum { ROOM_CALM, ROOM_MEASURES, ROOM_ASKED, ROOM_ELSEWHERE } state;
-	bool judged; /* godwitd has sent HELPER_ROOM, and is still there */
-	bool none; /* was its last word, which outlasts it */
+	enum { ROOM_UNANSWERED, ROOM_GRANTED, ROOM_REFUSED } answer; /* to the last HELPER_ROOM_ASK */
+	bool none; /* The process did not fit when godwitd last said so, asked or not. */
+	bool may_thaw; /* godwitd has granted the memory for one attempt to come home from the disk. */
 	unsigned evicted; /* the reason of a host that holds the guest until it is frozen; 0: it does not */
 	bool called; /* somebody here has sent SIGTERM */
-	bool stays; /* the host is to let the guest go on */
+	bool stays; /* The guest must not come home: it is frozen on disk, or the host lets it go on. */
+	unsigned postponed; /* how often it could not be frozen yet */
 	uint64_t ping_id, daemon_ping_id; /* whose answer has the guest's size, for us and for godwitd; 0: none */
-	struct loop_watch *timer;
+	struct loop_watch *timer, *shutdown_timer;
 };
 
 void room_evicted(struct shepherd *s,
@@ -24,7 +26,12 @@ void room_measured(struct shepherd *s, uint64_t ping_id); /* LINK_PONG has come 
 int room_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_ROOM */
 int room_measure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_MEASURE */
 void room_daemon_gone(struct shepherd *s);
+void room_daemon_came(struct shepherd *s);
+/* Every wish to come home passes here. For a process on disk without a grant, this drops the wish, asks godwitd and
+ * returns false. */
+bool room_admits_wish(struct shepherd *s);
 void room_guest_freezes(struct shepherd *s); /* the host forgets that it has asked */
+bool room_wants_disk(const struct shepherd *s); /* STEP_STAY: godwitd has not answered for an evicted guest. */
 void room_stay(struct shepherd *s); /* STEP_STAY */
 
 #endif

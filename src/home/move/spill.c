@@ -120,7 +120,7 @@ static int open_store(struct shepherd *s, struct err *e)
 	s->spill->store = store_new(file);
 	if (!s->spill->store)
 		return err_set(e, -ENOMEM, "out of memory");
-	s->wish->room.none = s->wish->room.judged; /* until godwitd knows its whole size */
+	s->wish->room.none = orders_connection(s) >= 0; /* until godwitd knows its whole size */
 	undo_note_effect(s, EFFECT_SPILL, NULL);
 	log_info("process %d (%s) outgrows %s, and spills", s->pid, s->facts.comm, s->host);
 	return 0;

@@ -21,7 +21,6 @@
 #include "base/sock.h"
 #include "wire/wire.h"
 
-#define NAME "spilled-pages" /* a program whose name begins with godwit- never moves */
 #define ANSWER_NS (3 * NSEC_PER_SEC)
 
 enum { PUT, GET, DROP };
@@ -72,7 +71,7 @@ void keeper_main(void)
 	uint8_t **segments = calloc(SPILL_STORE_MAX / KEEPER_SEGMENT, sizeof(*segments));
 	pid_t pid = getpid();
 	struct request r;
-	int k = segments ? prctl(PR_SET_NAME, NAME) : -ENOMEM;
+	int k = segments ? prctl(PR_SET_NAME, KEEPER_COMM) : -ENOMEM;
 
 	(void)!oom_set(OOM_FIRST); /* in place of the shepherd's protection: its end costs only speed */
 	if (k == 0)
@@ -97,7 +96,7 @@ static void become_keeper(int sock)
 		_exit(0);
 	if (dup2(sock, STDIN_FILENO) == 0 && close_range(STDIN_FILENO + 1, ~0U, 0) == 0 && setsid() >= 0 &&
 	    setpriority(PRIO_PROCESS, 0, 0) == 0 && sigprocmask(SIG_SETMASK, &none, NULL) == 0)
-		(void)execl("/proc/self/exe", NAME, KEEPER_ARGUMENT, NULL);
+		(void)execl("/proc/self/exe", KEEPER_COMM, KEEPER_ARGUMENT, NULL);
 	_exit(1);
 }
 

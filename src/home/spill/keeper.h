@@ -13,6 +13,7 @@
 #include "base/cleanup.h"
 
 #define KEEPER_ARGUMENT "--keep-pages" /* of the shepherd's own program */
+#define KEEPER_COMM "spilled-pages" /* a program whose name begins with godwit- never moves */
 #define KEEPER_SEGMENT (4ULL << 20) /* it has such pieces of the store whole, or not at all */
 
 [[noreturn]] void keeper_main(void);

@@ -155,6 +155,11 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
 }
 
+bool room_admits_wish(struct shepherd *s)
+{
+	return true;
+}
+
 void room_stay(struct shepherd *s)
 {
 	s->wish->room.stays = false;
@@ -194,6 +199,10 @@ static struct deputy one, two, *threads[] = {&one, &two};
 bool disk_has_signal(const struct shepherd *s)
 {
 	return false;
+}
+
+void disk_take_evicted(struct shepherd *s)
+{
 }
 
 void disk_wake(struct shepherd *s)
