@@ -29,6 +29,7 @@
 struct loop_watch {
 	struct loop *loop;
 	struct loop_watch *next, *prev;
+	struct loop_watch *next_dead;
 	int fd; /* -1: a timer */
 	uint64_t deadline_ns;
 	loop_fd_fn fd_fn;
@@ -43,9 +44,9 @@ struct loop {
 	int near_fd; /* -1: none */
 	bool stopped;
 	int value;
-	struct loop_watch *watches;
+	struct loop_watch *descriptors, *timers; /* A round walks only the timers. */
 	const struct loop_watch *due; /* the timer whose callback runs */
-	unsigned dead;
+	struct loop_watch *dead; /* These stay in their lists until the round ends. */
 	loop_signal_fn signal_fn;
 	void *signal_arg;
 	pid_t signal_sender;
@@ -80,20 +81,31 @@ int loop_new(struct loop **ret)
 	return 0;
 }
 
+static void free_list(struct loop_watch *w)
+{
+	while (w) {
+		struct loop_watch *next = w->next;
+
+		free(w);
+		w = next;
+	}
+}
+
 void loop_free(struct loop *l)
 {
 	if (!l)
 		return;
-	while (l->watches) {
-		struct loop_watch *w = l->watches;
-
-		l->watches = w->next;
-		free(w);
-	}
+	free_list(l->descriptors);
+	free_list(l->timers);
 	if (l->signal_fd >= 0)
 		(void)close(l->signal_fd);
 	(void)close(l->epoll);
 	free(l);
+}
+
+static struct loop_watch **list_of(const struct loop_watch *w)
+{
+	return w->fd < 0 ? &w->loop->timers : &w->loop->descriptors;
 }
 
 static struct loop_watch *add(struct loop *l, int fd, void *arg)
@@ -105,10 +117,10 @@ static struct loop_watch *add(struct loop *l, int fd, void *arg)
 	w->loop = l;
 	w->fd = fd;
 	w->arg = arg;
-	w->next = l->watches;
+	w->next = *list_of(w);
 	if (w->next)
 		w->next->prev = w;
-	l->watches = w;
+	*list_of(w) = w;
 	return w;
 }
 
@@ -117,7 +129,7 @@ static void unlink_watch(struct loop_watch *w)
 	if (w->prev)
 		w->prev->next = w->next;
 	else
-		w->loop->watches = w->next;
+		*list_of(w) = w->next;
 	if (w->next)
 		w->next->prev = w->prev;
 	free(w);
@@ -180,19 +192,17 @@ void loop_remove(struct loop_watch *w)
 	if (w->fd >= 0)
 		(void)epoll_ctl(w->loop->epoll, EPOLL_CTL_DEL, w->fd, NULL);
 	w->dead = true;
-	w->loop->dead++;
+	w->next_dead = w->loop->dead;
+	w->loop->dead = w;
 }
 
 static void sweep(struct loop *l)
 {
-	struct loop_watch *next;
+	while (l->dead) {
+		struct loop_watch *w = l->dead;
 
-	for (struct loop_watch *w = l->watches; w && l->dead; w = next) {
-		next = w->next;
-		if (w->dead) {
-			unlink_watch(w);
-			l->dead--;
-		}
+		l->dead = w->next_dead;
+		unlink_watch(w);
 	}
 }
 
@@ -256,8 +266,8 @@ static uint64_t next_deadline(const struct loop *l)
 {
 	uint64_t t = UINT64_MAX;
 
-	for (const struct loop_watch *w = l->watches; w; w = w->next) {
-		if (w->fd < 0 && !w->dead && w->deadline_ns < t)
+	for (const struct loop_watch *w = l->timers; w; w = w->next) {
+		if (!w->dead && w->deadline_ns < t)
 			t = w->deadline_ns;
 	}
 	return t;
@@ -266,8 +276,8 @@ static uint64_t next_deadline(const struct loop *l)
 /* What a deadline waits for may have come while a handler was stalled. So the loop first looks for events again. */
 static void run_timers(struct loop *l)
 {
-	for (struct loop_watch *w = l->watches; w; w = w->next) {
-		if (w->fd >= 0 || w->dead || w->deadline_ns > l->looked_ns)
+	for (struct loop_watch *w = l->timers; w; w = w->next) {
+		if (w->dead || w->deadline_ns > l->looked_ns)
 			continue;
 		loop_remove(w);
 		l->due = w;

@@ -9,6 +9,8 @@
 #include <fcntl.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -382,6 +384,47 @@ static void what_a_callback_notes_is_done_before_the_next(void **state)
 	assert_int_equal(w->fired, 20);
 }
 
+/* The CPU time of the cheapest of many batches of rounds, in each of which a timer ends. */
+static uint64_t cost_of_rounds(struct world *w)
+{
+	uint64_t least = UINT64_MAX;
+
+	for (int batch = 0; batch < 20; batch++) {
+		uint64_t begun = clock_cpu_ns(), took;
+
+		for (int i = 0; i < 50; i++) {
+			assert_non_null(loop_add_timer(w->loop, 1, on_time, w));
+			assert_int_equal(loop_once(w->loop, 0), 0);
+		}
+		took = clock_cpu_ns() - begun;
+		least = MIN(least, took);
+	}
+	return least;
+}
+
+static void silent_descriptors_cost_nothing(void **state)
+{
+	struct world *w = *state;
+	uint64_t alone = cost_of_rounds(w), beside;
+	struct rlimit files;
+	int fds[4000];
+
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
+	files.rlim_cur = ARRAY_SIZE(fds) + 50;
+	if (setrlimit(RLIMIT_NOFILE, &files) < 0) {
+		print_message("so many files may not be open here\n");
+		skip();
+	}
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
+		fds[i] = eventfd(0, EFD_CLOEXEC);
+		assert_non_null(loop_add_fd(w->loop, fds[i], EPOLLIN, on_bytes, w));
+	}
+	beside = cost_of_rounds(w);
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
+		assert_int_equal(close(fds[i]), 0);
+	assert_in_range(beside, 0, 5 * alone);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -395,6 +438,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(it_stays_awake_only_while_events_come_in_time, setup, teardown),
 	    cmocka_unit_test_setup_teardown(it_sleeps_if_events_come_as_soon_as_it_gives_up, setup, teardown),
 	    cmocka_unit_test_setup_teardown(unfinished_work_goes_on_between_slow_events, setup, teardown),
+	    cmocka_unit_test_setup_teardown(silent_descriptors_cost_nothing, setup, teardown),
 	    cmocka_unit_test_setup_teardown(signals_arrive_in_the_loop, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_a_callback_notes_is_done_before_the_next, setup, teardown),
 	};
