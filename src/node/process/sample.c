@@ -13,6 +13,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/magic.h>
 #include <sched.h>
 #include <stdio.h>
@@ -38,6 +39,9 @@
 #define SLEEPS 8 /* samples that found a process asleep; then one in 4 looks at it, */
 #define SLEEPS_LONG 64 /* and after so many one in 16 */
 #define SLEEPERS_MOST 128 /* looked at in one sample, about; four times as many if one seems to have woken */
+#define SIBLING_SHARE 4 /* A core's further hardware thread adds about one part in so many to its work. */
+#define CPU_DIR "/sys/devices/system/cpu"
+#define ARC_STATS "/proc/spl/kstat/zfs/arcstats"
 
 int sample_parse_schedstat(const char *text, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 {
@@ -106,7 +110,8 @@ int sample_parse_cpu_max(const char *text, uint32_t *ret_milli)
 	return 0;
 }
 
-unsigned sample_parse_cpus(const char *text)
+/* Counts the CPUs of a list, and adds them to the set as far as it reaches. */
+static unsigned parse_cpu_list(const char *text, cpu_set_t *set)
 {
 	unsigned from, to, n = 0;
 	int len;
@@ -117,8 +122,71 @@ unsigned sample_parse_cpus(const char *text)
 		if (sscanf(text, "-%5u%n", &to, &len) == 1)
 			text += len;
 		n += to >= from ? to - from + 1 : 0;
+		for (unsigned cpu = from; cpu <= to && cpu < CPU_SETSIZE; cpu++)
+			CPU_SET(cpu, set);
 	}
 	return n;
+}
+
+unsigned sample_parse_cpus(const char *text)
+{
+	return parse_cpu_list(text, &(cpu_set_t){});
+}
+
+unsigned sample_count_cores(const char *dir, const cpu_set_t *allowed)
+{
+	cpu_set_t counted = {};
+	char path[640], text[256];
+	unsigned cores = 0;
+
+	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
+		if (!CPU_ISSET(cpu, allowed) || CPU_ISSET(cpu, &counted))
+			continue;
+		cores++;
+		(void)snprintf(path, sizeof(path), "%s/cpu%u/topology/core_cpus_list", dir, cpu);
+		if (file_read_small(path, text, sizeof(text)) > 0)
+			(void)parse_cpu_list(text, &counted);
+	}
+	return cores;
+}
+
+uint32_t sample_capacity(uint32_t cpus_milli, unsigned cores)
+{
+	uint32_t first_threads = (uint32_t)MIN(cpus_milli, cores * 1000ULL);
+
+	return first_threads + (cpus_milli - first_threads) / SIBLING_SHARE;
+}
+
+/* Version 1 tells only the sum of a group's kernel memory: its memory.kmem.slabinfo is empty since Linux 5.9. What the
+ * group holds for good cannot exceed what the whole machine holds for good, so the rest is cache. */
+uint64_t sample_kernel_cache(const char *meminfo, uint64_t kernel_bytes)
+{
+	static const char *const held[] = {"SUnreclaim", "KernelStack", "PageTables"};
+	uint64_t left_kib = kernel_bytes / 1024, kib;
+
+	for (size_t i = 0; i < ARRAY_SIZE(held); i++) {
+		if (sample_parse_field(meminfo, held[i], &kib) < 0)
+			return 0;
+		left_kib -= MIN(left_kib, kib);
+	}
+	return sample_parse_field(meminfo, "SReclaimable", &kib) < 0 ? 0 : MIN(left_kib, kib) * 1024;
+}
+
+/* A row has a name, the number of a type, and the value. */
+static bool parse_arc_row(const char *text, const char *start, uint64_t *ret)
+{
+	const char *row = strstr(text, start);
+
+	return row && sscanf(row, "%*s %*u %" SCNu64, ret) == 1;
+}
+
+uint64_t sample_parse_arc(const char *text)
+{
+	uint64_t size, least;
+
+	if (!parse_arc_row(text, "\nsize ", &size) || !parse_arc_row(text, "\nc_min ", &least))
+		return 0;
+	return size - MIN(size, least);
 }
 
 void sampler_init(struct sampler *s)
@@ -195,9 +263,15 @@ uint32_t sample_group_cpus(const char *dir, bool v1)
 													: UINT32_MAX;
 }
 
+struct allowed_cpus {
+	uint32_t milli;
+	cpu_set_t set; /* It is the smallest that applies, or empty if none is known. */
+};
+
 /* What the cgroup at dir allows; keeps the tightest. */
-static void limits_of(struct sampler *s, const char *dir, bool v1, uint32_t *cpus)
+static void limits_of(struct sampler *s, const char *dir, bool v1, struct allowed_cpus *cpus)
 {
+	cpu_set_t set = {};
 	uint64_t memory = sample_group_memory(dir, v1);
 	uint32_t milli = sample_group_cpus(dir, v1);
 	char path[640], text[4096];
@@ -207,14 +281,16 @@ static void limits_of(struct sampler *s, const char *dir, bool v1, uint32_t *cpu
 		s->memory_v1 = v1;
 		(void)snprintf(s->memory_dir, sizeof(s->memory_dir), "%s", dir);
 	}
-	if (milli < *cpus)
-		*cpus = milli;
+	cpus->milli = MIN(cpus->milli, milli);
 	if (v1)
 		return;
 	(void)snprintf(path, sizeof(path), "%s/cpuset.cpus.effective", dir);
-	milli = file_read_small(path, text, sizeof(text)) > 0 ? sample_parse_cpus(text) * 1000 : 0;
-	if (milli && milli < *cpus)
-		*cpus = milli;
+	milli = file_read_small(path, text, sizeof(text)) > 0 ? parse_cpu_list(text, &set) * 1000 : 0;
+	if (!milli)
+		return;
+	cpus->milli = MIN(cpus->milli, milli);
+	if (CPU_COUNT(&set) < CPU_COUNT(&cpus->set))
+		cpus->set = set;
 }
 
 /* In the unified hierarchy, what holds for guests counts. They live in a unit of their own, beside ours; without it,
@@ -233,7 +309,7 @@ static void prefer_guests(struct cgroup *g)
 }
 
 /* Our group in that controller's version 1 hierarchy, or for NULL in the unified one, and all above it. */
-static void limits_upward(struct sampler *s, const char *groups, const char *controller, uint32_t *cpus)
+static void limits_upward(struct sampler *s, const char *groups, const char *controller, struct allowed_cpus *cpus)
 {
 	struct cgroup g;
 
@@ -248,34 +324,50 @@ static void limits_upward(struct sampler *s, const char *groups, const char *con
 static void read_limits(struct sampler *s)
 {
 	_cleanup_free_ char *groups = cgroup_read(0);
-	uint32_t cpus = UINT32_MAX;
-	cpu_set_t set;
+	struct allowed_cpus cpus = {};
+	unsigned cores;
 
-	if (sched_getaffinity(0, sizeof(set), &set) == 0)
-		cpus = (uint32_t)CPU_COUNT(&set) * 1000;
+	if (sched_getaffinity(0, sizeof(cpus.set), &cpus.set) == 0)
+		cpus.milli = (uint32_t)CPU_COUNT(&cpus.set) * 1000;
 	else
-		cpus = (uint32_t)sysconf(_SC_NPROCESSORS_ONLN) * 1000;
-	if (s->cpus_limit_milli && s->cpus_limit_milli < cpus)
-		cpus = s->cpus_limit_milli;
+		cpus.milli = (uint32_t)sysconf(_SC_NPROCESSORS_ONLN) * 1000;
+	if (s->cpus_limit_milli)
+		cpus.milli = MIN(cpus.milli, s->cpus_limit_milli);
 	s->cgroup_memory = UINT64_MAX;
 	limits_upward(s, groups, "memory", &cpus);
 	limits_upward(s, groups, "cpu", &cpus);
 	limits_upward(s, groups, NULL, &cpus);
-	s->cpus_milli = cpus > s->cpus_kept_milli ? cpus - s->cpus_kept_milli : 1;
+	s->cpus_milli = cpus.milli > s->cpus_kept_milli ? cpus.milli - s->cpus_kept_milli : 1;
+	s->threads = MAX((s->cpus_milli + 500) / 1000, 1U);
+	cores = sample_count_cores(CPU_DIR, &cpus.set);
+	s->capacity_milli = cores ? sample_capacity(s->cpus_milli, cores) : s->cpus_milli;
+}
+
+static uint64_t v1_kernel_cache(const char *dir)
+{
+	uint64_t kernel_bytes;
+	char meminfo[4096];
+
+	if (read_number(dir, "memory.kmem.usage_in_bytes", &kernel_bytes) < 0 ||
+	    file_read_small("/proc/meminfo", meminfo, sizeof(meminfo)) < 0)
+		return 0;
+	return sample_kernel_cache(meminfo, kernel_bytes);
 }
 
 uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used)
 {
 	char path[640];
 	_cleanup_free_ char *text = NULL;
-	uint64_t active = 0, inactive = 0;
+	uint64_t active = 0, inactive = 0, slab = v1 ? v1_kernel_cache(dir) : 0;
 
 	(void)snprintf(path, sizeof(path), "%s/memory.stat", dir);
 	if (file_read_all(path, 64 * 1024, &text, NULL) == 0) {
 		(void)!sample_parse_field(text, v1 ? "total_active_file" : "active_file", &active);
 		(void)!sample_parse_field(text, v1 ? "total_inactive_file" : "inactive_file", &inactive);
+		if (!v1)
+			(void)!sample_parse_field(text, "slab_reclaimable", &slab);
 	}
-	return used > active + inactive ? used - active - inactive : 0;
+	return used - MIN(used, active + inactive + slab);
 }
 
 /* Bytes that processes of the limiting cgroup use and that cannot be reclaimed at once. */
@@ -297,6 +389,24 @@ static uint64_t used_memory(const struct sample_proc *p)
 	return p->rss > AGENT_MOST && !strcmp(p->comm, "godwit-agent") ? AGENT_MOST : p->rss;
 }
 
+/* In a container, lxcfs replaces some files of /proc by its own. */
+static bool is_kernel_file(const char *path)
+{
+	struct statfs fs;
+
+	return statfs(path, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
+}
+
+/* MemAvailable omits the cache of ZFS. That cache is the machine's, so it adds nothing to a container's figure. */
+static uint64_t zfs_cache(void)
+{
+	_cleanup_free_ char *text = NULL;
+
+	if (file_read_all(ARC_STATS, 64 * 1024, &text, NULL) < 0 || !is_kernel_file("/proc/meminfo"))
+		return 0;
+	return sample_parse_arc(text);
+}
+
 void sampler_memory(struct sampler *s)
 {
 	uint64_t total = 0, avail = 0, used, sum = 0;
@@ -305,6 +415,8 @@ void sampler_memory(struct sampler *s)
 
 	if (file_read_small("/proc/meminfo", text, sizeof(text)) < 0 || sample_parse_meminfo(text, &total, &avail) < 0)
 		return;
+	avail += zfs_cache();
+	avail = MIN(avail, total);
 	if (s->cgroup_memory < total) {
 		used = cgroup_used(s) + s->beside;
 		total = s->cgroup_memory;
@@ -603,11 +715,12 @@ static void settle_sample(struct sampler *s, size_t known)
 	uint64_t load = 0;
 	size_t i, n = 0;
 
-	s->sleepers = 0;
+	s->sleepers = s->queued = 0;
 	for (i = 0; i < s->n_procs; i++) {
 		if (s->procs[i].seen != s->count)
 			continue;
-		s->sleepers += s->procs[i].slept && !s->procs[i].kernel;
+		s->sleepers += s->procs[i].slept && !s->procs[i].kernel && !s->procs[i].queued;
+		s->queued += s->procs[i].queued;
 		if (!s->procs[i].godwit && !s->procs[i].kernel)
 			load += s->procs[i].load_milli;
 		s->procs[n++] = s->procs[i];
@@ -646,11 +759,10 @@ static bool same_tasks(struct sampler *s, const char *loadavg)
 	const char *tasks = strchr(loadavg, '/');
 	const char *newest = strrchr(loadavg, ' '), *was = strrchr(s->tasks, ' ');
 	bool same = tasks && (!strcmp(tasks, s->tasks) ||
-			      (s->sleepers > 8 * SLEEPERS_MOST && newest && was && !strcmp(newest, was)));
-	struct statfs fs;
+			      (s->sleepers + s->queued > 8 * SLEEPERS_MOST && newest && was && !strcmp(newest, was)));
 
 	(void)snprintf(s->tasks, sizeof(s->tasks), "%s", tasks ? tasks : "");
-	return same && statfs("/proc/loadavg", &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
+	return same && is_kernel_file("/proc/loadavg");
 }
 
 /* Is it not looked at this time? Those of families are, always: the end of one is told at once. Where thousands sleep,
@@ -666,9 +778,24 @@ static bool sleeps_on(const struct sampler *s, const struct sample_proc *p, bool
 	return !p->family && (s->count + (uint32_t)p->pid) % every;
 }
 
+/* Waiting jobs take turns among themselves. They do no work, so the first interval of one that begins starts at the
+ * last sample, whether that has read it or not. */
+static void sample_queued(struct sampler *s, int proc, struct sample_proc *p, uint64_t now_ns)
+{
+	bool has_turn = (s->count + (uint32_t)p->pid) % (1 + s->queued / SLEEPERS_MOST) == 0;
+
+	if (has_turn && sample_known(s, proc, p, now_ns) < 0)
+		return;
+	p->seen = s->count;
+	p->read_ns = now_ns;
+	p->load_milli = p->cpu_milli = 0;
+}
+
 static void sample_again(struct sampler *s, int proc, struct sample_proc *p, bool woke, uint64_t now_ns)
 {
-	if (sleeps_on(s, p, woke) || sample_known(s, proc, p, now_ns) == 0)
+	if (p->queued)
+		sample_queued(s, proc, p, now_ns);
+	else if (sleeps_on(s, p, woke) || sample_known(s, proc, p, now_ns) == 0)
 		p->seen = s->count;
 }
 

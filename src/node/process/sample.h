@@ -10,6 +10,7 @@
 #ifndef GODWIT_NODE_SAMPLE_H
 #define GODWIT_NODE_SAMPLE_H
 
+#include <sched.h>
 #include <stdint.h>
 #include <sys/types.h>
 #include "base/cleanup.h"
@@ -45,6 +46,8 @@ struct sample_proc {
 	uint64_t busy_utime, busy_stime;
 	/* Kept for processes.c */
 	pid_t family; /* root's pid, 0: none */
+	bool queued; /* It is a job that waits for its turn. It has no load, and of many only a few are read each time.
+		      */
 	bool mark_read; /* base/family_mark.h */
 	uid_t uid; /* real; (uid_t)-1: not looked up */
 };
@@ -53,7 +56,7 @@ struct sampler {
 	struct sample_proc *procs; /* ascending pid */
 	size_t n_procs, cap;
 	uint32_t count; /* samples so far */
-	uint32_t sleepers; /* in the last one */
+	uint32_t sleepers, queued; /* in the last one; no process counts as both */
 	uint64_t last_ns;
 	char tasks[32]; /* the end of /proc/loadavg then */
 	long tick_hz, page_size;
@@ -63,6 +66,8 @@ struct sampler {
 	bool limits_old; /* they have changed since they were applied */
 	/* results */
 	uint32_t cpus_milli, load_milli;
+	uint32_t threads; /* The hardware threads that the node may use: cpus_milli, rounded, and at least 1. */
+	uint32_t capacity_milli; /* The work that they can do, by sample_capacity(). It never exceeds cpus_milli. */
 	bool hidden; /* /proc does not show the processes of others (hidepid, proc(5)): load is the machine's average */
 	uint64_t mem_total, mem_free; /* bytes */
 	uint32_t stalled_milli, faults; /* over the last interval: see struct policy_sample */
@@ -106,9 +111,18 @@ int sample_parse_cpu_max(const char *text, uint32_t *ret_milli) _must_check_; /*
  * number. */
 uint64_t sample_group_memory(const char *dir, bool v1);
 uint64_t sample_group_used(const char *dir, bool v1);
-uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used); /* less its page cache */
+uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used); /* less its cached pages, names and inodes */
 uint32_t sample_group_cpus(const char *dir, bool v1);
 unsigned sample_parse_cpus(const char *text); /* how many are in a list as "0-2,5" */
+/* Counts the cores that the allowed CPUs belong to. dir is laid out as /sys/devices/system/cpu. A CPU of which it says
+ * nothing is a core of its own. */
+unsigned sample_count_cores(const char *dir, const cpu_set_t *allowed);
+/* The work that so many hardware threads can do on so many cores. Those beyond one per core count as a quarter. */
+uint32_t sample_capacity(uint32_t cpus_milli, unsigned cores);
+/* Of the kernel memory of a version 1 group, at least so many bytes are caches, by the text of /proc/meminfo. */
+uint64_t sample_kernel_cache(const char *meminfo, uint64_t kernel_bytes);
+/* The bytes that ZFS would give back, by the text of its arcstats. Any other text gives 0. */
+uint64_t sample_parse_arc(const char *text);
 int sample_parse_loadavg(const char *text, uint32_t *ret_milli) _must_check_; /* of the last minute */
 int sample_parse_running(const char *text, uint32_t *ret) _must_check_; /* the same text: tasks at this moment */
 int sample_parse_pressure(const char *text, uint64_t *ret_us) _must_check_; /* "some ... total=N" */

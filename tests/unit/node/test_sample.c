@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sampling: the parsers of /proc text, and one real sample of this machine. */
 #include <errno.h>
+#include <ftw.h>
 #include <grp.h>
 #include <pthread.h>
 #include <sched.h>
@@ -9,12 +10,14 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/clock.h"
+#include "base/file.h"
 #include "node/process/sample.h"
 
 static void schedstat_is_parsed(void **state)
@@ -113,6 +116,8 @@ static void a_busy_process_is_load(void **state)
 	assert_in_range(p->load_milli, 500, 1500); /* it ran or waited all the time */
 	assert_true(s.load_milli >= p->load_milli);
 	assert_in_range(s.cpus_milli, 1, 1000000);
+	assert_in_range(s.capacity_milli, s.cpus_milli / 4, s.cpus_milli);
+	assert_in_range(s.threads, s.cpus_milli / 1000, s.cpus_milli / 1000 + 1);
 	assert_true(s.mem_total > 0 && s.mem_free <= s.mem_total);
 	assert_null(sampler_find(&s, 0));
 	sampler_release(&s);
@@ -374,9 +379,160 @@ static void limits_of_the_command_line_hold(void **state)
 	sampler_limits(&s, 100, 64 << 20, 0, 0);
 	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
 	assert_in_range(s.cpus_milli, 1, 100);
+	assert_int_equal(s.threads, 1);
+	assert_int_equal(s.capacity_milli, s.cpus_milli);
 	assert_true(s.mem_total <= 64 << 20);
 	assert_true(s.mem_free <= s.mem_total);
 	sampler_release(&s);
+}
+
+static int make_directory(void **state)
+{
+	static char dir[32];
+
+	strcpy(dir, "/tmp/godwit-sample-XXXXXX");
+	*state = mkdtemp(dir);
+	return *state ? 0 : -1;
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+	return remove(path);
+}
+
+static int remove_directory(void **state)
+{
+	return nftw(*state, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+static void put_file(const char *dir, const char *folder, const char *name, const char *text)
+{
+	char path[256];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, folder);
+	assert_int_equal(file_mkdir_p(path, 0700), 0);
+	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, folder, name);
+	assert_int_equal(file_write_until_boot(path, text, strlen(text), 0600), 0);
+}
+
+static unsigned cores_of(const char *dir, unsigned mask)
+{
+	cpu_set_t allowed = {};
+
+	for (unsigned cpu = 0; mask >> cpu; cpu++)
+		if (mask >> cpu & 1)
+			CPU_SET(cpu, &allowed);
+	return sample_count_cores(dir, &allowed);
+}
+
+static void hardware_threads_share_a_core(void **state)
+{
+	static const char *const siblings[] = {"0,2\n", "1,3\n", "0,2\n", "1,3\n", "4-5\n", "4-5\n", "6\n"};
+	char folder[32];
+
+	for (unsigned cpu = 0; cpu < ARRAY_SIZE(siblings); cpu++) {
+		(void)snprintf(folder, sizeof(folder), "cpu%u/topology", cpu);
+		put_file(*state, folder, "core_cpus_list", siblings[cpu]);
+	}
+	assert_int_equal(cores_of(*state, 0b1111111), 4);
+	assert_int_equal(cores_of(*state, 0b0101), 1);
+	assert_int_equal(cores_of(*state, 0b1100), 2); /* Their siblings are not allowed. */
+	assert_int_equal(cores_of(*state, 0b110000000), 2); /* Nothing is known of these. */
+	assert_int_equal(sample_capacity(16000, 8), 10000);
+	assert_int_equal(sample_capacity(12000, 8), 9000);
+	assert_int_equal(sample_capacity(8000, 8), 8000);
+	assert_int_equal(sample_capacity(250, 8), 250);
+}
+
+static void cached_names_of_a_group_are_free(void **state)
+{
+	put_file(
+	    *state, ".", "memory.stat",
+	    "anon 400\ninactive_file 100\nactive_file 20\nslab_reclaimable 300\nslab_unreclaimable 50\nslab 350\n");
+	assert_int_equal(sample_without_cache(*state, false, 1000), 580);
+	assert_int_equal(sample_without_cache(*state, false, 400), 0);
+}
+
+static void version_1_counts_what_must_be_cache(void **state)
+{
+	static const char meminfo[] =
+	    "SReclaimable: 500 kB\nSUnreclaim: 60 kB\nKernelStack: 10 kB\nPageTables: 30 kB\n";
+	const uint64_t used = 1ULL << 60;
+
+	assert_int_equal(sample_kernel_cache(meminfo, 300 << 10), 200 << 10);
+	assert_int_equal(sample_kernel_cache(meminfo, 90 << 10), 0);
+	assert_int_equal(sample_kernel_cache(meminfo, 900 << 10), 500 << 10); /* The rest may be in pipes. */
+	assert_int_equal(sample_kernel_cache("SReclaimable: 500 kB\n", 300 << 10), 0);
+	put_file(*state, ".", "memory.stat", "total_inactive_file 100\ntotal_active_file 20\n");
+	assert_int_equal(sample_without_cache(*state, true, used), used - 120);
+	put_file(*state, ".", "memory.kmem.usage_in_bytes", "1125899906842624\n");
+	assert_true(sample_without_cache(*state, true, used) < used - 120); /* Every machine has cached some names. */
+}
+
+static void the_cache_of_zfs_is_free_above_its_minimum(void **state)
+{
+	assert_int_equal(sample_parse_arc("9 1 0x01 147 39984 5 6\nname    type data\nc       4    9000000000\n"
+					  "c_min   4    1000000000\ndata_size 4  7\nsize    4    8000000000\n"),
+			 7000000000);
+	assert_int_equal(sample_parse_arc("name type data\nc_min 4 1000\nsize 4 900\n"), 0);
+	assert_int_equal(sample_parse_arc("name type data\nsize 4 900\n"), 0);
+	assert_int_equal(sample_parse_arc("name type data\nc_min 4 1\nsize 4\n"), 0);
+	assert_int_equal(sample_parse_arc(""), 0);
+}
+
+/* Stops so many waiting jobs at once. Returns how many of the stops the next sample sees; `samples` see all. */
+static unsigned stops_seen_at_once(unsigned jobs, unsigned samples)
+{
+	_cleanup_free_ pid_t *pids = calloc(jobs, sizeof(*pids));
+	unsigned first = 0, stopped = 0, stale = 0;
+	uint64_t now = clock_mono_ns();
+	struct sampler s;
+	int ends[2];
+
+	assert_non_null(pids);
+	assert_int_equal(pipe(ends), 0);
+	for (unsigned i = 0; i < jobs; i++) {
+		pids[i] = fork();
+		assert_true(pids[i] >= 0);
+		if (pids[i] == 0)
+			_exit(close(ends[1]) < 0 || read(ends[0], &i, 1) < 0);
+	}
+	sampler_init(&s);
+	assert_int_equal(sampler_step(&s, now), 0);
+	for (unsigned i = 0; i < jobs; i++) {
+		struct sample_proc *p = sampler_find(&s, pids[i]);
+
+		p->family = p->pid;
+		p->queued = true;
+		p->slept = p->load_milli = 1000;
+	}
+	assert_int_equal(sampler_step(&s, now += NSEC_PER_SEC), 0);
+	for (unsigned i = 0; i < jobs; i++)
+		assert_true(kill(pids[i], SIGSTOP) == 0 && waitpid(pids[i], NULL, WUNTRACED) == pids[i]);
+	for (unsigned k = 0; k < samples; k++) {
+		assert_int_equal(sampler_step(&s, now += NSEC_PER_SEC), 0);
+		stopped = 0;
+		for (unsigned i = 0; i < jobs; i++) {
+			const struct sample_proc *p = sampler_find(&s, pids[i]);
+
+			stopped += p->state == 'T';
+			stale += p->load_milli || p->read_ns != now;
+		}
+		first = k ? first : stopped;
+	}
+	for (unsigned i = 0; i < jobs; i++)
+		assert_true(kill(pids[i], SIGKILL) == 0 && waitpid(pids[i], NULL, 0) == pids[i]);
+	sampler_release(&s);
+	assert_int_equal(close(ends[0]) | close(ends[1]), 0);
+	assert_int_equal(stopped, jobs);
+	assert_int_equal(stale, 0);
+	return first;
+}
+
+static void many_waiting_jobs_take_turns(void **state)
+{
+	assert_int_equal(stops_seen_at_once(5, 1), 5);
+	assert_in_range(stops_seen_at_once(300, 3), 1, 200);
 }
 
 int main(void)
@@ -399,6 +555,11 @@ int main(void)
 	    cmocka_unit_test(threads_that_have_ended_still_count),
 	    cmocka_unit_test(threads_that_wait_are_load),
 	    cmocka_unit_test(pressure_is_its_total),
+	    cmocka_unit_test_setup_teardown(hardware_threads_share_a_core, make_directory, remove_directory),
+	    cmocka_unit_test_setup_teardown(cached_names_of_a_group_are_free, make_directory, remove_directory),
+	    cmocka_unit_test_setup_teardown(version_1_counts_what_must_be_cache, make_directory, remove_directory),
+	    cmocka_unit_test(the_cache_of_zfs_is_free_above_its_minimum),
+	    cmocka_unit_test(many_waiting_jobs_take_turns),
 	    cmocka_unit_test(limits_of_the_command_line_hold),
 	};
 
