@@ -332,6 +332,8 @@ void method_register(struct request *req)
 		req_refuse(req, REASON_NO_SUCH_NODE, "no node named %s is known", node);
 		return;
 	}
+	if (!waiting.now && (waiting.wait || waiting.memory || waiting.cpus) && req_join_queue(req) < 0)
+		return;
 	t = method_target(req, (pid_t)pid);
 	if (!t)
 		return;

@@ -3,7 +3,7 @@
  * The control socket: see control.h.
  * Promise: within one connection, a request is begun only when the one before it has been answered. Requests are begun,
  * and connections ended, by the loop alone: who answers one may go on with whatever it has in hand. Each round of the
- * loop begins one request, and users take turns.
+ * loop begins one request, and users take turns. What a request costs does not depend on the number of clients.
  * Must not: block, or trust anything in a request but the kernel's word about who sent it.
  */
 #include "control.h"
@@ -16,6 +16,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
+#include <sys/queue.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -34,17 +36,21 @@ enum client_state {
 	CLIENT_LOST, /* the loop is to end the connection */
 };
 
+TAILQ_HEAD(client_list, control_client);
+
 struct control_user { /* one who has clients */
 	struct control_user *next;
 	uid_t uid;
-	unsigned n_clients;
+	unsigned n_clients, n_queued; /* The second number is part of the first. */
+	size_t bytes; /* The buffers of these clients take so much. */
+	struct client_list ready;
 	uint64_t turn; /* when a request of his was begun last */
 };
 
 struct control_client {
 	struct control *control;
 	struct control_user *user;
-	struct control_client *next;
+	TAILQ_ENTRY(control_client) link; /* It is in the list of its state: list_of(). */
 	struct loop_watch *watch, *deadline;
 	struct request *busy; /* the one that is being done */
 	struct buf in, out;
@@ -53,7 +59,8 @@ struct control_client {
 	enum client_state state;
 	bool ended; /* nothing more will come, but answers may still go */
 	uint64_t silent_ns; /* since when it has been in CLIENT_READS */
-	uint64_t turn; /* when a request of it was begun last */
+	size_t bytes; /* So much of its user's sum is its own. */
+	bool queued; /* Its request is a waiting job. */
 };
 
 struct control {
@@ -63,9 +70,9 @@ struct control {
 	const struct control_method *methods;
 	void *data;
 	const char *interface;
-	struct control_client *clients;
+	struct client_list reading, busy, lost;
 	struct control_user *users;
-	unsigned n_clients, most; /* clients; most: but for root */
+	unsigned n_clients, n_queued, places; /* Root has a few more places. */
 	uint64_t turn; /* requests begun */
 	uid_t admin;
 	int fd, turns_fd;
@@ -90,6 +97,7 @@ static struct control_user *user_enter(struct control *c, uid_t uid)
 		if (!u)
 			return NULL;
 		*u = (struct control_user){.next = c->users, .uid = uid, .turn = c->turn};
+		TAILQ_INIT(&u->ready);
 		c->users = u;
 	}
 	u->n_clients++;
@@ -102,33 +110,74 @@ static void user_leave(struct control *c, struct control_user *u)
 
 	if (--u->n_clients)
 		return;
+	assert(!u->n_queued && !u->bytes && TAILQ_EMPTY(&u->ready));
 	for (p = &c->users; *p != u; p = &(*p)->next)
 		;
 	*p = u->next;
 	free(u);
 }
 
-/* Do the clients of its user leave too much lying? Asked only of one that has something lying itself. */
-static bool user_hoards(const struct control_client *c)
+/* The connections of waiting jobs have limits of their own. */
+static unsigned user_connections(const struct control_user *u)
 {
-	const struct control_client *k;
-	size_t sum = 0;
+	return u ? u->n_clients - u->n_queued : 0;
+}
 
-	for (k = c->control->clients; k; k = k->next)
-		sum += k->user == c->user ? k->in.cap + k->out.cap : 0;
-	return sum > CONTROL_USER_BYTES;
+static struct client_list *list_of(const struct control_client *c)
+{
+	switch (c->state) {
+	case CLIENT_READS:
+		return &c->control->reading;
+	case CLIENT_READY:
+		return &c->user->ready;
+	case CLIENT_BUSY:
+		return &c->control->busy;
+	default:
+		return &c->control->lost;
+	}
+}
+
+/* Puts the client at the end of the list of that state. */
+static void client_enter(struct control_client *c, enum client_state state)
+{
+	struct client_list *from = list_of(c), *to;
+
+	TAILQ_REMOVE(from, c, link);
+	c->state = state;
+	to = list_of(c);
+	TAILQ_INSERT_TAIL(to, c, link);
+}
+
+static void client_count_bytes(struct control_client *c)
+{
+	c->user->bytes -= c->bytes;
+	c->bytes = c->in.cap + c->out.cap;
+	c->user->bytes += c->bytes;
+}
+
+/* Do the clients of its user leave too much lying? Asked only of one that has something lying itself. */
+static bool user_hoards(struct control_client *c)
+{
+	client_count_bytes(c);
+	return c->user->bytes > CONTROL_USER_BYTES;
+}
+
+static void client_leave_queue(struct control_client *c)
+{
+	c->user->n_queued -= c->queued;
+	c->control->n_queued -= c->queued;
+	c->queued = false;
 }
 
 /* Ends the connection; the request that is being done lives on without a client. For the loop's own calls only. */
 static void client_end(struct control_client *c)
 {
 	struct request *req = take_ptr(c->busy);
-	struct control_client **p;
+	struct client_list *list = list_of(c);
 
-	for (p = &c->control->clients; *p && *p != c; p = &(*p)->next)
-		;
-	assert(*p == c);
-	*p = c->next;
+	TAILQ_REMOVE(list, c, link);
+	client_leave_queue(c);
+	c->user->bytes -= c->bytes;
 	c->control->n_clients--;
 	user_leave(c->control, c->user);
 	loop_remove(c->watch);
@@ -165,7 +214,9 @@ static void client_settle(struct control_client *c)
 
 	if (state == CLIENT_READS && c->state != CLIENT_READS)
 		c->silent_ns = clock_mono_ns();
-	c->state = state;
+	if (state != c->state)
+		client_enter(c, state);
+	client_count_bytes(c);
 	if (state != CLIENT_READS || !begun)
 		loop_remove(take_ptr(c->deadline));
 	else if (!c->deadline)
@@ -189,14 +240,14 @@ static void client_flush(struct control_client *c)
 		if (n < 0 && errno == EAGAIN)
 			break;
 		if (n < 0)
-			c->state = CLIENT_LOST;
+			client_enter(c, CLIENT_LOST);
 		else
 			buf_consume(&c->out, (size_t)n);
 	}
 	if (!c->out.len)
 		buf_release(&c->out);
 	else if (user_hoards(c))
-		c->state = CLIENT_LOST;
+		client_enter(c, CLIENT_LOST);
 	client_settle(c);
 }
 
@@ -207,7 +258,7 @@ static void client_send(struct control_client *c, json_t *msg)
 
 	json_decref(msg);
 	if (!text || (c->state != CLIENT_LOST && buf_append(&c->out, text, strlen(text) + 1) < 0))
-		c->state = CLIENT_LOST;
+		client_enter(c, CLIENT_LOST);
 	client_flush(c);
 }
 
@@ -219,8 +270,10 @@ static void req_finish(struct request *req, json_t *msg)
 
 	json_decref(req->params);
 	free(req);
-	if (c)
+	if (c) {
 		c->busy = NULL;
+		client_leave_queue(c);
+	}
 	if (!silent) {
 		client_send(c, msg);
 		return;
@@ -245,7 +298,7 @@ void req_write(struct request *req, const void *p, size_t n)
 	struct control_client *c = req->client;
 
 	if (c && !req->oneway && c->state != CLIENT_LOST && (!p || buf_append(&c->out, p, n) < 0))
-		c->state = CLIENT_LOST;
+		client_enter(c, CLIENT_LOST);
 }
 
 void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg))
@@ -306,6 +359,29 @@ void req_refuse_err(struct request *req, const struct err *e)
 void req_invalid(struct request *req, const char *parameter)
 {
 	req_error(req, "org.varlink.service.InvalidParameter", json_pack("{s:s}", "parameter", parameter));
+}
+
+int req_join_queue(struct request *req)
+{
+	struct control_client *c = req->client;
+	bool own;
+
+	if (!c || c->queued)
+		return 0;
+	own = c->user->n_queued >= c->control->places * 3 / 4;
+	if (own || c->control->n_queued >= c->control->places * 7 / 8) {
+		req_refuse(req, REASON_NODE_FULL,
+			   "%u jobs%s are waiting on this node, which is the limit. Try again when some have begun",
+			   own ? c->user->n_queued : c->control->n_queued, own ? " of yours" : "");
+		return -EBUSY;
+	}
+	c->queued = true;
+	c->user->n_queued++;
+	c->control->n_queued++;
+	if (!c->in.len)
+		buf_release(&c->in);
+	client_count_bytes(c);
+	return 0;
 }
 
 bool req_may_kill(const struct request *req, uid_t real, uid_t saved)
@@ -475,17 +551,15 @@ static void client_serve(struct control_client *c)
 		client_end(c);
 }
 
-/* Whose turn is it? Of the users who wait the one who was served the longest ago, and among his clients the same. */
+/* Whose turn is it? Of the users who wait the one who was served the longest ago, and of his clients the first. */
 static struct control_client *next_client(const struct control *c)
 {
-	struct control_client *k, *best = NULL;
+	const struct control_user *best = NULL;
 
-	for (k = c->clients; k; k = k->next) {
-		if (k->state == CLIENT_READY && (!best || k->user->turn < best->user->turn ||
-						 (k->user->turn == best->user->turn && k->turn < best->turn)))
-			best = k;
-	}
-	return best;
+	for (const struct control_user *u = c->users; u; u = u->next)
+		if (!TAILQ_EMPTY(&u->ready) && (!best || u->turn < best->turn))
+			best = u;
+	return best ? TAILQ_FIRST(&best->ready) : NULL;
 }
 
 static void take_part(struct control_client *c)
@@ -499,10 +573,8 @@ static void take_part(struct control_client *c)
 static void control_turn(void *arg, int fd, uint32_t events)
 {
 	struct control *c = arg;
-	struct control_client *k;
+	struct control_client *k = TAILQ_FIRST(&c->lost);
 
-	for (k = c->clients; k && k->state != CLIENT_LOST; k = k->next)
-		;
 	if (k) {
 		client_end(k);
 		return;
@@ -512,7 +584,8 @@ static void control_turn(void *arg, int fd, uint32_t events)
 		(void)!loop_set_events(c->turns, 0);
 		return;
 	}
-	k->turn = k->user->turn = ++c->turn;
+	k->user->turn = ++c->turn;
+	client_enter(k, CLIENT_READY); /* Its next part comes after the others. */
 	if (k->busy)
 		take_part(k);
 	else
@@ -529,9 +602,9 @@ static void client_read(struct control_client *c)
 		c->ended = n == 0;
 		buf_commit(&c->in, (size_t)n);
 		if (c->in.len >= 4096 && user_hoards(c))
-			c->state = CLIENT_LOST;
+			client_enter(c, CLIENT_LOST);
 	} else if (!p || (errno != EAGAIN && errno != EINTR)) {
-		c->state = CLIENT_LOST;
+		client_enter(c, CLIENT_LOST);
 	}
 	client_settle(c);
 }
@@ -555,14 +628,13 @@ static void client_event(void *arg, int fd, uint32_t events)
 static struct control_client *spare_client(const struct control *c, uid_t uid)
 {
 	uint64_t until = clock_mono_ns() - CONTROL_SILENT_NS;
-	const struct control_user *user = user_find(c, uid);
 	struct control_client *k, *best = NULL;
-	unsigned most = user ? user->n_clients : 0;
+	unsigned most = user_connections(user_find(c, uid));
 
-	for (k = c->clients; k; k = k->next) {
-		unsigned n = k->user->n_clients;
+	for (k = TAILQ_FIRST(&c->reading); k; k = TAILQ_NEXT(k, link)) {
+		unsigned n = user_connections(k->user);
 
-		if (k->state != CLIENT_READS || k->in.len || k->out.len || k->silent_ns > until || n < most)
+		if (k->in.len || k->out.len || k->silent_ns > until || n < most)
 			continue;
 		if (n > most || (best && k->silent_ns < best->silent_ns))
 			best = k;
@@ -574,12 +646,12 @@ static struct control_client *spare_client(const struct control *c, uid_t uid)
 /* Is there a place for one more connection of this user? */
 static bool make_place(struct control *c, uid_t uid)
 {
-	const struct control_user *user = user_find(c, uid);
+	unsigned more = uid == 0 ? CONTROL_CLIENTS_ROOT : 0;
 	struct control_client *k;
 
-	if (uid != 0 && user && user->n_clients >= CONTROL_CLIENTS_PER_USER)
+	if (uid != 0 && user_connections(user_find(c, uid)) >= CONTROL_CLIENTS_PER_USER)
 		return false;
-	if (c->n_clients < c->most + (uid == 0 ? CONTROL_CLIENTS_ROOT : 0))
+	if (c->n_clients < c->places + more && c->n_clients - c->n_queued < CONTROL_CLIENTS_MAX + more)
 		return true;
 	k = spare_client(c, uid);
 	if (k)
@@ -603,13 +675,8 @@ static void control_accept(void *arg, int fd, uint32_t events)
 	k = calloc(1, sizeof(*k));
 	if (!k)
 		return;
-	*k = (struct control_client){.control = c,
-				     .user = user_enter(c, uid),
-				     .next = c->clients,
-				     .fd = s,
-				     .pid = pid,
-				     .silent_ns = clock_mono_ns(),
-				     .turn = c->turn};
+	*k = (struct control_client){
+	    .control = c, .user = user_enter(c, uid), .fd = s, .pid = pid, .silent_ns = clock_mono_ns()};
 	buf_init(&k->in, CONTROL_REQUEST_MAX + 4096);
 	buf_init(&k->out, CONTROL_REPLY_MAX);
 	k->watch = k->user ? loop_add_fd(c->loop, s, EPOLLIN, client_event, k) : NULL;
@@ -620,16 +687,21 @@ static void control_accept(void *arg, int fd, uint32_t events)
 		return;
 	}
 	(void)take_fd(&s);
-	c->clients = k;
+	TAILQ_INSERT_TAIL(&c->reading, k, link);
 	c->n_clients++;
+}
+
+static struct control_client *any_client(const struct control *c)
+{
+	return TAILQ_FIRST(&c->lost) ?: TAILQ_FIRST(&c->busy) ?: TAILQ_FIRST(&c->reading) ?: next_client(c);
 }
 
 void control_free(struct control *c)
 {
 	if (!c)
 		return;
-	while (c->clients)
-		client_end(c->clients);
+	while (c->n_clients)
+		client_end(any_client(c));
 	loop_remove(c->watch);
 	loop_remove(c->turns);
 	if (c->fd >= 0)
@@ -651,7 +723,10 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 	*c = (struct control){
 	    .loop = loop, .methods = methods, .data = data, .interface = interface, .admin = admin, .turns_fd = -1};
 	(void)getrlimit(RLIMIT_NOFILE, &files);
-	c->most = files.rlim_cur / 2 < CONTROL_CLIENTS_MAX ? (unsigned)(files.rlim_cur / 2) : CONTROL_CLIENTS_MAX;
+	c->places = (unsigned)MIN(files.rlim_cur / 2, CONTROL_PLACES_MAX);
+	TAILQ_INIT(&c->reading);
+	TAILQ_INIT(&c->busy);
+	TAILQ_INIT(&c->lost);
 	c->fd = sock_listen_unix(path, SOCK_STREAM, 0666, e);
 	if (c->fd < 0) {
 		r = c->fd;

@@ -16,7 +16,8 @@
 
 #define CONTROL_REQUEST_MAX (64 * 1024)
 #define CONTROL_REPLY_MAX (32 * 1024 * 1024) /* 30,000 processes */
-#define CONTROL_CLIENTS_MAX 8192 /* at most half of the files that the daemon may open */
+#define CONTROL_PLACES_MAX 32768 /* for all connections; at most half of the files that the daemon may open */
+#define CONTROL_CLIENTS_MAX 8192 /* This and the next two limits do not count the connections of waiting jobs. */
 #define CONTROL_CLIENTS_ROOT 16 /* more, for root alone */
 #define CONTROL_CLIENTS_PER_USER 4096
 #define CONTROL_USER_BYTES (256U << 20) /* of requests and replies that the clients of one user leave lying */
@@ -77,6 +78,11 @@ int req_socket(const struct request *req) _must_check_;
 void req_answered(struct request *req); /* frees it, and sends nothing */
 /* One reply that is not the last. Takes over reply. */
 void req_continue(struct request *req, json_t *reply);
+
+/* Declares that the request is a job that may wait for long. Until its final answer, its connection then counts apart:
+ * one user's jobs get three quarters of the places, and all jobs seven eighths. Returns 0, or -EBUSY after it has
+ * refused req with REASON_NODE_FULL. */
+int req_join_queue(struct request *req) _must_check_;
 
 /* The caller's right to signal a process with these real and saved user ids, kill(2). */
 bool req_may_kill(const struct request *req, uid_t real, uid_t saved);

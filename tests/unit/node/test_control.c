@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -17,6 +18,8 @@
 #include "base/loop.h"
 #include "base/sock.h"
 #include "node/core/control.h"
+
+#define BOTH_ENDS (2 * CONTROL_CLIENTS_MAX + 100) /* The test may open so many files. */
 
 static void complete_messages_are_found(void **state)
 {
@@ -57,7 +60,7 @@ struct server {
 	struct control *control;
 	char dir[32], path[64];
 	struct request *kept;
-	unsigned gone, counted, big;
+	unsigned gone, counted, big, jobs;
 };
 
 static void echo(struct request *req)
@@ -89,6 +92,13 @@ static void keep_until_gone(struct request *req)
 	keep(req);
 	req->gone = client_gone;
 	req->gone_arg = req->data;
+}
+
+static void job(struct request *req)
+{
+	((struct server *)req->data)->jobs++;
+	if (req_join_queue(req) == 0)
+		keep_until_gone(req);
 }
 
 static void flood(struct request *req)
@@ -124,6 +134,7 @@ static const struct control_method methods[] = {
     {"t.Echo", echo, ACCESS_ALL, false},
     {"t.Keep", keep, ACCESS_ALL, false},
     {"t.Gone", keep_until_gone, ACCESS_ALL, false},
+    {"t.Job", job, ACCESS_ALL, false},
     {"t.Flood", flood, ACCESS_ALL, true},
     {"t.Count", count, ACCESS_ALL, false},
     {"t.Big", big, ACCESS_ALL, false},
@@ -465,9 +476,99 @@ static void nobody_is_locked_out_by_silence(void **state)
 		(void)close(fds[i]);
 }
 
+/* Lets the server take one more job, which waits or is refused. */
+static int submit(struct server *s, int fd)
+{
+	unsigned before = s->jobs;
+
+	say(fd, "{\"method\":\"t.Job\"}");
+	for (int round = 0; s->jobs == before; round++) {
+		assert_in_range(round, 0, 10);
+		assert_int_equal(loop_once(s->loop, 1000), 0);
+	}
+	return fd;
+}
+
+static void assert_answer(struct server *s, int fd, const char *part)
+{
+	assert_non_null(strstr(hear(s, fd), part));
+	assert_int_equal(close(fd), 0);
+}
+
+static void waiting_jobs_leave_room_for_questions(void **state)
+{
+	enum { PLACES = BOTH_ENDS / 2, OF_ONE = PLACES * 3 / 4, OF_ALL = PLACES * 7 / 8 };
+	struct server *s = *state;
+	int fds[OF_ALL], fd;
+	size_t n = 0;
+
+	static_assert(OF_ONE > CONTROL_CLIENTS_PER_USER);
+	if (geteuid() != 0) {
+		print_message("only root can connect as several users\n");
+		skip();
+	}
+	while (n < OF_ONE)
+		fds[n++] = submit(s, client_of(s, 4242));
+	assert_answer(s, submit(s, client_of(s, 4242)), "jobs of yours are waiting");
+	while (n < OF_ALL)
+		fds[n++] = submit(s, client_of(s, 4243));
+	assert_answer(s, submit(s, client_of(s, 4244)), "\"full\"");
+	fd = client_of(s, 4242);
+	say(fd, "{\"method\":\"t.Echo\",\"parameters\":{\"text\":\"here\"}}");
+	assert_answer(s, fd, "here");
+
+	/* A job that begins makes room for the next, and so does one that goes. */
+	req_reply(take_ptr(s->kept), NULL);
+	fd = submit(s, client_of(s, 4244));
+	assert_non_null(s->kept);
+	assert_int_equal(close(fd), 0);
+	assert_int_equal(loop_once(s->loop, 1000), 0);
+	assert_null(s->kept);
+	fd = submit(s, client_of(s, 4244));
+	assert_non_null(s->kept);
+	assert_int_equal(close(fd), 0);
+	while (n)
+		assert_int_equal(close(fds[--n]), 0);
+}
+
+/* The CPU time of the cheapest of many batches of short connections. */
+static uint64_t cost_of_requests(struct server *s)
+{
+	uint64_t least = UINT64_MAX;
+
+	for (int batch = 0; batch < 20; batch++) {
+		uint64_t begun = clock_cpu_ns(), took;
+
+		for (int i = 0; i < 10; i++) {
+			int fd = client(s);
+
+			say(fd, "{\"method\":\"t.Count\"}");
+			for (unsigned before = s->counted; s->counted == before;)
+				assert_int_equal(loop_once(s->loop, 1000), 0);
+			assert_int_equal(close(fd), 0);
+		}
+		took = clock_cpu_ns() - begun;
+		least = MIN(least, took);
+	}
+	return least;
+}
+
+static void waiting_jobs_slow_no_request(void **state)
+{
+	struct server *s = *state;
+	uint64_t alone = cost_of_requests(s), beside;
+	int fds[6000];
+
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
+		fds[i] = submit(s, client(s));
+	beside = cost_of_requests(s);
+	for (size_t i = 0; i < ARRAY_SIZE(fds); i++)
+		assert_int_equal(close(fds[i]), 0);
+	assert_in_range(beside, 0, 4 * alone);
+}
+
 int main(void)
 {
-	rlim_t both_ends = 2 * CONTROL_CLIENTS_MAX + 100;
 	struct rlimit files;
 
 	const struct CMUnitTest tests[] = {
@@ -484,16 +585,18 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(clients_are_bounded, setup, teardown),
 	    cmocka_unit_test_setup_teardown(what_a_user_leaves_lying_is_bounded, setup, teardown),
 	    cmocka_unit_test_setup_teardown(nobody_is_locked_out_by_silence, setup, teardown),
+	    cmocka_unit_test_setup_teardown(waiting_jobs_leave_room_for_questions, setup, teardown),
+	    cmocka_unit_test_setup_teardown(waiting_jobs_slow_no_request, setup, teardown),
 	    cmocka_unit_test_setup_teardown(an_answer_begins_nothing, setup, teardown),
 	    cmocka_unit_test_setup_teardown(an_answer_ends_no_request, setup, teardown),
 	    cmocka_unit_test_setup_teardown(who_asks_much_does_not_hold_up_others, setup, teardown),
 	};
 
-	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_max < both_ends) {
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0 || files.rlim_max < BOTH_ENDS) {
 		(void)puts("so many files may not be open here");
 		return 77;
 	}
-	files.rlim_cur = both_ends;
+	files.rlim_cur = BOTH_ENDS;
 	(void)!setrlimit(RLIMIT_NOFILE, &files);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
