@@ -8,6 +8,7 @@ job that fails, or whose result differs from that of the plain run.
 A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usual work:
 
   # Needs: ...   its Debian packages; without them it is left out
+  # Kind: ...    spreads; cannot, as it has threads or shared memory; or stays, as every move would slow it
   prepare()      makes its input, once, in an empty directory
   before()       optional: untimed, in the empty directory of a run, whose parent has the input
   job=(...)      the timed command, with a terminal for input and error output
@@ -25,6 +26,7 @@ import subprocess
 import tempfile
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 import measure
 
@@ -32,10 +34,50 @@ JOBS = Path(measure.HERE, 'jobs')
 READ = 'before() { :; }; result() { cat stdout; }; . "$0"; '
 SECONDS_MOST = 300  # of one step
 PLAIN, LOOPBACK = 'plain', 'loopback'
+KINDS = {'spreads': 'that can be spread', 'cannot': 'that cannot be spread', 'stays': 'that ought to stay'}
+SANDBOXES = Path('/run/godwit-sandbox')
 
 
-def needs(path: Path) -> list[str]:
-    return [word for line in path.read_text().splitlines() if line.startswith('# Needs:') for word in line.split()[2:]]
+class Way(NamedTuple):
+    network: str
+    build: str = measure.BUILD
+    label: str = ''  # It tells two builds apart.
+
+    def __str__(self) -> str:
+        return f'{self.network}, {self.label}' if self.label else self.network
+
+
+class Run(NamedTuple):
+    seconds: float
+    result: str  # This is a digest.
+    host_idle: float  # This is a share of the whole run, in per cent.
+
+
+def header(path: Path, name: str) -> list[str]:
+    return [word for line in path.read_text().splitlines() if line.startswith(f'# {name}:') for word in line.split()[2:]]
+
+
+def kind_of(path: Path) -> str:
+    kind = ' '.join(header(path, 'Kind'))
+    if kind not in KINDS:
+        raise measure.Failed(f'{path} needs a line "# Kind:" with one of {", ".join(KINDS)}')
+    return kind
+
+
+def busy_seconds(cpus: set[int]) -> float:
+    """A clock that runs while these processors work, for whomever. The kernel measures idle time more exactly than the rest."""
+    names = {f'cpu{cpu}' for cpu in cpus}
+    rows = [line.split() for line in Path('/proc/stat').read_text().splitlines()]
+    idle_ticks = sum(int(row[4]) + int(row[5]) for row in rows if row[0] in names)
+    return len(cpus) * time.monotonic() - idle_ticks / os.sysconf('SC_CLK_TCK')
+
+
+def keep_logs(box: measure.Sandbox, directory: Path) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    for log in (SANDBOXES / box.name).glob('n*/log'):
+        shutil.copyfile(log, directory / f'{log.parent.name}.log')
+    with open(directory / 'godwit.log', 'w') as out:
+        subprocess.run(['godwit', '--at', 'n1', 'log', '--last', '5000'], env=box.env, stdout=out, stderr=out, timeout=60, check=False)
 
 
 def is_installed(package: str) -> bool:
@@ -58,11 +100,11 @@ def drain(terminal: int, job: 'subprocess.Popen[str]') -> str:
 
 
 class Job:
-    def __init__(self, path: Path, work: Path, user: str, scale: int) -> None:
-        self.path, self.user = path, pwd.getpwnam(user)
+    def __init__(self, path: Path, work: Path, user: str, scale: int, cpus: float) -> None:
+        self.path, self.user, self.cpus = path, pwd.getpwnam(user), cpus
         self.home = work / f'{path.stem}-{scale}'
         self.script = self.home / 'job.sh'  # the user may have no way to this checkout
-        self.env = ['env', '-i', f'PATH={measure.BUILD}/src:/usr/bin:/bin', f'HOME={self.home}', f'USER={user}', 'SHELL=/bin/bash',
+        self.env = ['env', '-i', 'PATH=/usr/bin:/bin', f'HOME={self.home}', f'USER={user}', 'SHELL=/bin/bash',
                     'LANG=C.UTF-8', 'TERM=xterm', f'SCALE={scale}']
 
     def make_empty(self, directory: Path) -> None:
@@ -87,66 +129,85 @@ class Job:
         self.call('prepare', self.home)
         ready.touch()
 
-    def run(self, way: str, log: bool) -> tuple[float, str]:
-        """Seconds, and a digest of the result."""
-        directory = self.home / 'run'
+    def run(self, way: Way, logs: Path | None) -> Run:
+        directory, plain = self.home / 'run', way.network == PLAIN
         self.make_empty(directory)
         self.call('before', directory)
-        line = f'{READ}exec {"" if way == PLAIN else "godwit run"} "${{job[@]}}" >stdout'
-        with measure.Sandbox(1 if way == PLAIN else 2, 1, None if way in (PLAIN, LOOPBACK) else way) as box, contextlib.ExitStack() as stack:
+        line = f'{READ}exec {"" if plain else "godwit run"} "${{job[@]}}" >stdout'
+        box = measure.Sandbox(1 if plain else 2, self.cpus, None if way.network in (PLAIN, LOOPBACK) else way.network)
+        box.env['PATH'] = f'{way.build}/src:{os.environ["PATH"]}'
+        with box, contextlib.ExitStack() as stack:
+            if logs and not plain:
+                stack.callback(keep_logs, box, logs)
             outer, inner = pty.openpty()
             stack.callback(os.close, outer)
             stack.callback(os.close, inner)
             os.fchown(inner, self.user.pw_uid, -1)
-            if way != PLAIN:
+            host_cpus = os.sched_getaffinity(box.nodes()[-1]['pid'])
+            if not plain:
                 box.rest()
-            began = time.monotonic()
-            job = box.start('n1', *self.env, 'setsid', '-w', '-c', 'bash', '-c', line, str(self.script), user=self.user.pw_name,
-                            cwd=directory, stdin=inner, stdout=inner, stderr=inner)
+            began, busy_before = time.monotonic(), busy_seconds(host_cpus)
+            job = box.start('n1', *self.env, f'PATH={way.build}/src:/usr/bin:/bin', 'setsid', '-w', '-c', 'bash', '-c', line, str(self.script),
+                            user=self.user.pw_name, cwd=directory, stdin=inner, stdout=inner, stderr=inner)
             said = drain(outer, job)
-            seconds = time.monotonic() - began
+            seconds, busy = time.monotonic() - began, busy_seconds(host_cpus) - busy_before
             if job.wait():
                 raise measure.Failed(f'exit status {job.returncode} ({way}): {said}')
-            if log and way != PLAIN:
-                print(f'{self.path.stem}, {way}: {seconds:.2f} s\n{box.call("godwit", "--at", "n1", "log")}', flush=True)
-        return seconds, hashlib.sha256(self.call('result', directory)).hexdigest()
+        idle = min(max(1 - busy / (seconds * self.cpus), 0), 1)
+        return Run(seconds, hashlib.sha256(self.call('result', directory)).hexdigest(), 100 * idle)
 
 
-def gains(job: Job, networks: list[str], rounds: int, log: bool) -> dict[str, list[float]]:
-    took: dict[str, list[float]] = {way: [] for way in [PLAIN, *networks]}
-    results = set()
+def run_in_turn(job: Job, ways: list[Way], rounds: int, logs: str) -> dict[Way, list[Run]]:
+    runs: dict[Way, list[Run]] = {way: [] for way in ways}
     job.prepare()
-    for _, way in measure.turns(rounds, list(took)):
-        seconds, result = job.run(way, log)
-        took[way].append(seconds)
-        results.add(result)
-    if len(results) > 1:
+    for i, way in measure.turns(rounds, ways):
+        runs[way].append(job.run(way, Path(logs, job.path.stem, f'{way}, {i + 1}'.replace(', ', '-')) if logs else None))
+    if len({run.result for each in runs.values() for run in each}) > 1:
         raise measure.Failed('its results differ')
-    return {network: measure.ratios(took[PLAIN], took[network]) for network in networks}
+    return runs
+
+
+def chosen_ways(networks: list[str], before: str) -> list[Way]:
+    if not before:
+        return [Way(network) for network in networks]
+    if not Path(before, 'src/godwit').exists():
+        raise measure.Failed(f'{before} has no src/godwit; --before names a build directory')
+    return [Way(network, build, label) for network in networks for label, build in (('before', os.path.abspath(before)), ('after', measure.BUILD))]
 
 
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], jobs=('', 'names from bench/jobs; all if empty'),
                           networks=(f'{LOOPBACK} 1Gbit,0.3ms', 'as for godwit sandbox up --network'), scale=(100, 'per cent of the usual work'),
+                          cpus=(1.0, 'of each node, also in the plain run; at most 1'), before=('', 'another build directory, measured in turn'),
                           user=('games', 'who runs the jobs; not root'), inputs=('', 'a directory that keeps them for the next time'),
-                          log=(0, '1: print godwit log after each run'))
-    results, networks = measure.Results(a.out), a.networks.split()
-    medians: dict[str, list[float]] = {network: [] for network in networks}
+                          logs=('', "a directory for each run's godwit log and the logs of its daemons"))
+    results, ways = measure.Results(a.out), chosen_ways(a.networks.split(), a.before)
+    medians: dict[tuple[str, Way], list[float]] = {(kind, way): [] for kind in KINDS for way in ways}
+    failed = []
     with tempfile.TemporaryDirectory() as work:
         os.chmod(work, 0o755)
         for name, path in measure.chosen({p.stem: p for p in sorted(JOBS.glob('*.sh'))}, a.jobs, ',').items():
-            if missing := [package for package in needs(path) if not is_installed(package)]:
+            kind = kind_of(path)
+            if missing := [package for package in header(path, 'Needs') if not is_installed(package)]:
                 results.note(f'{name} is left out: apt install {" ".join(missing)}')
                 continue
             try:
-                found = gains(Job(path, Path(a.inputs or work).resolve(), a.user, a.scale), networks, a.rounds, bool(a.log))
+                runs = run_in_turn(Job(path, Path(a.inputs or work).resolve(), a.user, a.scale, a.cpus), [Way(PLAIN), *ways], a.rounds, a.logs)
             except measure.Failed as e:
-                raise measure.Failed(f'{name}: {e}') from e
-            for network, each in found.items():
-                medians[network].append(results.row(f'{name}, {network}: plain / godwit run', each))
-    for network, each in medians.items():
+                results.note(f'{name}: {e}')
+                failed.append(name)
+                continue
+            plain = [run.seconds for run in runs[Way(PLAIN)]]
+            results.row(f'{name}: plain', plain, 's')
+            for way in ways:
+                gains = measure.ratios(plain, [run.seconds for run in runs[way]])
+                medians[kind, way].append(results.row(f'{name}, {way}: plain / godwit run', gains))
+                results.row(f'{name}, {way}: the host idles', [run.host_idle for run in runs[way]], '%')
+    for (kind, way), each in medians.items():
         if each:
-            results.row(f'geometric mean of {len(each)} jobs, {network}', [statistics.geometric_mean(each)])
+            results.row(f'geometric mean of {len(each)} jobs {KINDS[kind]}, {way}', [statistics.geometric_mean(each)])
+    if failed:
+        raise measure.Failed(f'these jobs have failed, and are in no mean: {" ".join(failed)}')
 
 
 measure.main(bench)

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # ctest -j2 runs test programs of 0.05 to 0.5 s each.
 # Needs: cmake gcc
+# Kind: spreads
 n=$(((28 * SCALE + 99) / 100))
 
 prepare() {

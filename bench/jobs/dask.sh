@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A LocalCluster of dask.distributed with two workers, and tasks of about 50 ms.
 # Needs: python3-distributed python3-numpy
+# Kind: spreads
 n=$(((120 * SCALE + 99) / 100))
 
 prepare() {

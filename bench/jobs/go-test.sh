@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # go test -p 2 runs tests of the standard library, which are compiled already. SCALE has no effect.
 # Needs: golang-go
+# Kind: spreads
 
 packages=(sort strconv math/big compress/flate index/suffixarray encoding/json)
 prepare() { go test -vet=off -run NONE "${packages[@]}"; }

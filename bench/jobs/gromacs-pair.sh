@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # Two replicas of a box of water in GROMACS, one thread each, started together by a script.
 # Needs: gromacs
+# Kind: spreads
 n=$(((2500 * SCALE + 99) / 100))
 
 prepare() {

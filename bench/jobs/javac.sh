@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # javac compiles two generated modules at once, by xargs -P2.
 # Needs: openjdk-17-jdk-headless python3
+# Kind: spreads
 n=$(((70 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # pdflatex typesets one report with a plot after the other, by xargs -P2. Each takes about 0.3 s.
 # Needs: texlive-latex-base texlive-latex-recommended texlive-pictures
+# Kind: spreads
 n=$(((26 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # make -j2 compiles many small generated C files of about 60 ms each, and links them.
 # Needs: make gcc python3
+# Kind: spreads
 n=$(((85 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # make -j2 compiles the stb libraries, real C files of 0.1 to 2 s each.
 # Needs: make gcc libstb-dev
+# Kind: spreads
 n=$(((2 * SCALE + 99) / 100))
 
 prepare() {

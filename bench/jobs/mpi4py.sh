@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A Monte Carlo integral by mpi4py. The two ranks talk only at the start and at the end.
 # Needs: python3-mpi4py python3-numpy openmpi-bin
+# Kind: spreads
 n=$(((1800 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A heat stencil on two ranks, which exchange a row each way about every 20 ms.
 # Needs: gcc mpich libmpich-dev
+# Kind: cannot
 n=$(((210 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A heat stencil on two ranks, which exchange a row each way about every millisecond.
 # Needs: gcc openmpi-bin libopenmpi-dev
+# Kind: spreads
 n=$(((4000 * SCALE + 99) / 100))
 
 prepare() {

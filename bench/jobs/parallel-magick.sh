@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # GNU parallel starts ImageMagick for each photograph, to scale and sharpen it. Each takes about 0.2 s.
 # Needs: parallel imagemagick
+# Kind: spreads
 n=$(((40 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A private PostgreSQL server answers analytic queries, each with one parallel worker beside the backend.
 # Needs: postgresql
+# Kind: cannot
 n=$(((7 * SCALE + 99) / 100))
 
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)

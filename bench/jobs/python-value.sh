@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A multiprocessing pool whose workers count their progress in a Value, once per task of 50 ms.
 # Needs: python3
+# Kind: spreads
 n=$(((170 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A bootstrap of a logistic regression in R, by future_lapply with two R sessions.
 # Needs: r-base-core r-cran-future.apply
+# Kind: spreads
 n=$(((440 * SCALE + 99) / 100))
 
 prepare() {

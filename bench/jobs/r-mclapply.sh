@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # A bootstrap of a logistic regression in R, by mclapply on two cores.
 # Needs: r-base-core
+# Kind: spreads
 n=$(((494 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # RandomForestClassifier(n_jobs=2) of scikit-learn, which uses threads.
 # Needs: python3-sklearn
+# Kind: cannot
 n=$(((85 * SCALE + 99) / 100))
 
 prepare() {

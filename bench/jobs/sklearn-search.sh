@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # GridSearchCV(n_jobs=2) of scikit-learn over a support vector machine, on 1.4 MB of data.
 # Needs: python3-sklearn
+# Kind: spreads
 n=$(((12 * SCALE + 99) / 100))
 
 prepare() {

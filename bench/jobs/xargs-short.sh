@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # xargs -P2 starts bzip2 for each of many small files. Each takes about 40 ms.
 # Needs: bzip2 gawk
+# Kind: spreads
 n=$(((220 * SCALE + 99) / 100))
 
 prepare() {

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # xz -d | gawk | gzip over a log.
 # Needs: xz-utils gawk gzip
+# Kind: spreads
 n=$(((10 * SCALE + 99) / 100))
 
 prepare() {
