@@ -26,7 +26,7 @@ struct confinement {
 	uint64_t no_new_privs, filters, bounding_set, capabilities;
 	uint64_t root_mount; /* the id of the mount that is its root; 0 in a chroot to a plain directory */
 	uint64_t network; /* an inode number, which each network namespace has for itself */
-	bool in_view;
+	bool in_view, in_pid_namespace;
 	char uid_map[128], profile[128];
 };
 
@@ -35,6 +35,13 @@ static uint64_t status_value(const char *status, const char *key, int base)
 	const char *line = strstr(status, key);
 
 	return line ? strtoull(line + strlen(key), nullptr, base) : 0;
+}
+
+static bool has_two_pids(const char *status)
+{
+	const char *pids = strstr(status, "\nNSpid:\t");
+
+	return pids && pids[8 + strspn(pids + 8, "0123456789")] == '\t';
 }
 
 static void read_text(pid_t pid, const char *name, char *ret, size_t cap)
@@ -81,6 +88,7 @@ static int read_confinement(struct confinement *ret, pid_t pid, uint64_t usual_r
 				    .filters = status_value(status, "\nSeccomp_filters:", 10),
 				    .bounding_set = status_value(status, "\nCapBnd:", 16),
 				    .capabilities = status_value(status, "\nCapPrm:", 16)};
+	ret->in_pid_namespace = has_two_pids(status);
 	(void)snprintf(path, sizeof(path), "/proc/%d/net/dev", pid);
 	(void)stat(path, &st);
 	ret->network = st.st_ino;
@@ -94,13 +102,14 @@ static int read_confinement(struct confinement *ret, pid_t pid, uint64_t usual_r
 static const char *difference(const struct confinement *p, const struct confinement *node)
 {
 	bool enforced = strstr(p->profile, "(enforce)") || strstr(p->profile, "(kill)");
+	unsigned own_filters = p->in_view && p->in_pid_namespace; /* A whole-tree view has one: exec/watches.h. */
 
 	if (strcmp(p->uid_map, node->uid_map) != 0)
 		return "a user namespace";
 	/* A shepherd has this capability, with which any process could have another one do its work. */
 	if (p->capabilities >> CAP_SYS_PTRACE & 1)
 		return nullptr;
-	if (p->filters > node->filters)
+	if (p->filters > node->filters + own_filters)
 		return "a seccomp filter";
 	if (!p->in_view && p->no_new_privs > node->no_new_privs)
 		return "no_new_privs";

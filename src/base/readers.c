@@ -129,7 +129,8 @@ static bool has_signal_in(pid_t pid, const char *set, int sig)
 
 static bool is_supervisor(const struct proc_stat *st)
 {
-	return !strcmp(st->comm, "godwit") && has_signal_in(st->pid, "SigCgt", LOSS_SIGNAL);
+	return !strcmp(st->comm, "godwit-keeper") || /* It leaves the signal pending: exec/keeper.h. */
+	       (!strcmp(st->comm, "godwit") && has_signal_in(st->pid, "SigCgt", LOSS_SIGNAL));
 }
 
 static bool is_interactive_shell(const struct proc_stat *st)

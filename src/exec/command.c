@@ -16,6 +16,7 @@
 #include "../base/clock.h"
 #include "../base/fault.h"
 #include "../base/file.h"
+#include "../base/readers.h"
 #include "../base/sock.h"
 #include "../wire/reasons.h"
 #include "command.h"
@@ -89,6 +90,22 @@ static void command_fail(struct command *c, enum exec_error kind, const struct e
 
 	command_free(c);
 	say_error(x, id, kind, e);
+}
+
+bool command_fail_if_lost(struct command *c)
+{
+	struct err e = {};
+	char pending[24];
+
+	if (!c->supervisor || proc_read_status(c->supervisor, "ShdPnd", pending, sizeof(pending)) < 0 ||
+	    !(strtoull(pending, nullptr, 16) >> (LOSS_SIGNAL - 1) & 1))
+		return false;
+	streams_drain(c);
+	(void)err_reason(&e, REASON_LINK_LOST, -ECONNRESET,
+			 "a process that the command had sent to a further node was lost, so its result is "
+			 "incomplete; run it again");
+	command_fail(c, EXEC_ERROR_LOST, &e);
+	return true;
 }
 
 static enum exec_more what_is_left(const struct command *c)
@@ -211,12 +228,13 @@ static void on_note(struct command *c, const struct keeper_note *n)
 {
 	struct executor *x = c->executor;
 	struct wire_exec_started started = {.id = c->id, .pid = n->value};
-	struct wire_exec_data place = {
-	    .id = c->id, .fd = (uint8_t)n->value, .data = {(const uint8_t *)&n->place, sizeof(n->place)}};
+	struct wire_exec_offset offset = {
+	    .id = c->id, .fd = (uint8_t)n->value, .last = n->kind == NOTE_PLACE, .distance = (int64_t)n->place};
 
 	switch (n->kind) {
 	case NOTE_STARTS:
 		c->starts = true;
+		c->supervisor = n->keeper;
 		return;
 	case NOTE_STARTED:
 		c->started = true;
@@ -232,14 +250,17 @@ static void on_note(struct command *c, const struct keeper_note *n)
 		loop_remove(take_ptr(c->deadline));
 		streams_want_input(c);
 		break;
+	case NOTE_WRITES:
 	case NOTE_PLACE:
-		(void)!wire_exec_data_encode(&place, link_out(x->link));
+		(void)!wire_exec_offset_encode(&offset, link_out(x->link));
 		break;
 	case NOTE_STOPPED:
 		streams_drain(c); /* an editor has just given the screen back */
 		tell_stopped(c, n->value);
 		break;
 	case NOTE_ENDED:
+		if (command_fail_if_lost(c))
+			return;
 		c->ended = true;
 		c->status = n->value;
 		c->usage = n->usage;
@@ -408,6 +429,7 @@ int command_start(struct executor *x, const struct wire_exec_start *m)
 
 	s = (struct keeper_start){.ignored = m->ignored,
 				  .blocked = m->blocked,
+				  .pid = m->pid,
 				  .mask = m->mask & 0777,
 				  .nice = m->nice,
 				  .sync = m->sync,

@@ -45,6 +45,7 @@ struct command {
 	struct inlet in;
 	struct outlet out[2];
 	int master; /* of its terminal, else -1 */
+	pid_t supervisor; /* the keeper, which in a pid namespace is not keeper.pid; 0 until it says so */
 	pid_t group; /* in which it has begun */
 	bool quiet; /* it has ended, and only others still hold its terminal */
 	struct outlet *terminal; /* the one that reads the master, or NULL */
@@ -64,6 +65,8 @@ struct command *command_find(const struct executor *x, uint32_t id);
 /* Has it ended, and is all that it wrote sent? Then it is told. Processes that it has left behind may write on, as they
  * may where no executor is between; when they do not either, it is freed: true. */
 bool command_finish(struct command *c);
+/* If one of its processes has been lost, the command fails as lost and is freed: true. */
+bool command_fail_if_lost(struct command *c);
 
 /* streams.c */
 void streams_init(struct command *c, uint32_t window); /* none is open */

@@ -34,7 +34,7 @@ bool descriptor_is_common_device(uint64_t mode, uint64_t rdev)
 	return false;
 }
 
-int descriptor_look(struct descriptor *ret, int fd)
+static int look(struct descriptor *ret, int fd, bool syncs)
 {
 	int flags = fcntl(fd, F_GETFL);
 	char link[40], boot[80] = "";
@@ -53,7 +53,7 @@ int descriptor_look(struct descriptor *ret, int fd)
 		return -errno;
 	ret->fs_type = (uint64_t)fs.f_type & UINT32_MAX;
 	/* What was written here lately must be on the server before another node looks. */
-	if (S_ISREG(st.st_mode) && place_is_shared_type(ret->fs_type) && fsync(fd) == 0)
+	if (syncs && S_ISREG(st.st_mode) && place_is_shared_type(ret->fs_type) && fsync(fd) == 0)
 		(void)fstat(fd, &st);
 	offset = S_ISREG(st.st_mode) ? lseek(fd, 0, SEEK_CUR) : 0;
 	ret->offset = offset < 0 ? 0 : (uint64_t)offset;
@@ -70,6 +70,11 @@ int descriptor_look(struct descriptor *ret, int fd)
 	n = st.st_nlink ? readlink(link, ret->path, sizeof(ret->path) - 1) : 0;
 	ret->path[n > 0 && ret->path[0] == '/' ? n : 0] = '\0';
 	return 0;
+}
+
+int descriptor_look(struct descriptor *ret, int fd)
+{
+	return look(ret, fd, true);
 }
 
 /* ---- as words ---------------------------------------------------------------------------------------------------- */
@@ -108,9 +113,13 @@ int descriptor_scan(struct descriptor *ret, const char *word)
 	case DESCRIPTOR_PIPE:
 		return ret->number == 0 ? 0 : -EPROTO;
 	case DESCRIPTOR_SAME:
-		return ret->number > 2 && ret->same >= 0 && ret->same < 3 ? 0 : -EPROTO;
+		return ret->number > 1 && ret->same >= 0 && ret->same < 3 ? 0 : -EPROTO;
 	case DESCRIPTOR_FILE:
-		return ret->number == 0 || ret->number > 2 ? 0 : -EPROTO;
+		return 0;
+	case DESCRIPTOR_TURNS:
+		return ret->number == 1 || ret->number == 2 ? 0 : -EPROTO;
+	case DESCRIPTOR_WATCHED:
+		return ret->number == 1 ? 0 : -EPROTO;
 	}
 	return -EPROTO;
 }
@@ -140,7 +149,7 @@ int descriptor_open(const struct descriptor *d, const char *view_of, struct err 
 		return err_set(e, -ENOENT, "descriptor %d is a file without a name", d->number);
 	/* A pipe or device of that name must not hold us up, nor become our terminal. */
 	fd = open(d->path, d->flags | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-	r = fd < 0 ? -errno : descriptor_look(&here, fd);
+	r = fd < 0 ? -errno : look(&here, fd, !view_of);
 	if (r < 0)
 		return err_set(e, r, "descriptor %d is %.200s, which cannot be opened there: %s", d->number, d->path,
 			       strerror(-r));

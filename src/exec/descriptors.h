@@ -23,12 +23,14 @@
 
 /*
  * Where the command has left a file, its caller is to find it: of standard input EXEC_EXIT says it, of others an
- * EXEC_DATA of that descriptor before, whose bytes say how far the offset has moved (i64).
+ * EXEC_OFFSET before. A file as 1 or 2 that cannot be opened there stays a stream, as if it were WATCHED.
  */
 enum descriptor_kind {
 	DESCRIPTOR_PIPE = 'p', /* only 0: what the command reads of it is counted, and told by EXEC_WINDOW */
 	DESCRIPTOR_SAME = 's', /* the same as 0, 1 or 2 */
 	DESCRIPTOR_FILE = 'f',
+	DESCRIPTOR_TURNS = 't', /* only 1 and 2: a FILE in which waiting shells go on writing afterwards */
+	DESCRIPTOR_WATCHED = 'w', /* only 1: a file that stays a stream, and which the command must not read */
 };
 
 struct descriptor {

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/kcmp.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -159,6 +160,41 @@ static int add_input(struct given *g, size_t *n, bool strict, struct err *e)
 	return add(g, n, &d);
 }
 
+/* Decides whether the command can write to the file by an offset of its own. */
+static enum descriptor_kind output_kind(const struct descriptor *d)
+{
+	struct stat st;
+
+	if (d->flags & O_APPEND) /* Clients of Ceph append at the size that they have last heard of. */
+		return d->fs_type == CEPH_SUPER_MAGIC ? DESCRIPTOR_WATCHED : DESCRIPTOR_FILE;
+	/* The processes of another user, who may have opened the file, cannot be examined. */
+	if (fstat(d->number, &st) < 0 || (geteuid() != 0 && st.st_uid != geteuid()) || given_same_file(0, d->number))
+		return DESCRIPTOR_WATCHED;
+	if (!turns_parent_has(d->number))
+		return turns_is_alone(d->number) ? DESCRIPTOR_FILE : DESCRIPTOR_WATCHED;
+	return d->offset == d->size && turns_others_wait(d->number) ? DESCRIPTOR_TURNS : DESCRIPTOR_WATCHED;
+}
+
+/* A command that has its output file itself can recognise it, seek in it, and read what it has written. */
+static int add_output(struct given *g, size_t *n, int fd, struct err *e)
+{
+	static struct descriptor d;
+	int r;
+
+	if (fd == 2 && g->has_output && given_same_file(1, 2)) {
+		d = (struct descriptor){.number = 2, .kind = DESCRIPTOR_SAME, .same = 1, .needed = true};
+	} else if (proc_fd_type(getpid(), fd) == S_IFREG && descriptor_look(&d, fd) == 0 && *d.path) {
+		d.kind = output_kind(&d);
+	} else {
+		return 0;
+	}
+	if (fd == 2 && d.kind == DESCRIPTOR_WATCHED)
+		return 0;
+	g->has_output |= fd == 1;
+	r = add(g, n, &d);
+	return r < 0 ? err_set(e, r, "descriptor %d of the command cannot be described: %s", fd, strerror(-r)) : 0;
+}
+
 /* Which of 0, 1 and 2 is the same open file, or -1. */
 static int like_a_stream(unsigned open, int fd, bool opened_anew)
 {
@@ -221,8 +257,8 @@ void given_release(struct given *g)
 	free(take_ptr(g->words));
 }
 
-int given_find(struct given *ret, unsigned open, bool input, char *const argv[], const char *script, bool strict,
-	       struct err *e)
+int given_find(struct given *ret, unsigned open, bool input, bool view, char *const argv[], const char *script,
+	       bool strict, struct err *e)
 {
 	_cleanup_closedir_ DIR *dir = opendir("/proc/self/fd");
 	const struct dirent *de;
@@ -236,6 +272,8 @@ int given_find(struct given *ret, unsigned open, bool input, char *const argv[],
 		return err_set(e, -EBUSY, "flock can lock descriptor %s for its caller only on this node",
 			       locked_for_caller(argv));
 	r = input ? add_input(ret, &n, strict, e) : 0;
+	for (fd = 1; fd <= 2 && view && r == 0; fd++)
+		r = open >> fd & 1 ? add_output(ret, &n, fd, e) : 0;
 	while (r == 0 && dir && (de = readdir(dir))) {
 		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, NULL, 10);
 		/* What we have opened ourselves closes when a program is executed, so nobody gave it to us. */

@@ -11,14 +11,15 @@
 
 struct given {
 	char **words; /* with a NULL at the end; NULL: there are none */
+	bool has_output; /* Standard output is among them. */
 	bool unsure; /* the command may lack some, which it did not seem to need */
 };
 
-/* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream. argv: the command; script: the text that it
- * runs, or "". strict: any doubt counts, as the command may as well run here. -errno with e: it needs what another node
- * cannot have. */
-int given_find(struct given *ret, unsigned open, bool input, char *const argv[], const char *script, bool strict,
-	       struct err *e) _must_check_;
+/* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream; view: the command gets this node's whole
+ * tree. argv: the command; script: the text that it runs, or "". strict: any doubt counts, as the command may as well
+ * run here. -errno with e: it needs what another node cannot have. */
+int given_find(struct given *ret, unsigned open, bool input, bool view, char *const argv[], const char *script,
+	       bool strict, struct err *e) _must_check_;
 void given_release(struct given *g);
 bool given_same_file(int a, int b); /* the same open file, or the same pipe or terminal */
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -23,6 +24,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/file.h"
+#include "../base/readers.h"
 #include "../base/settle.h"
 #include "../base/sock.h"
 #include "../wire/reasons.h"
@@ -32,14 +34,20 @@
 #include "descriptors.h"
 #include "exec.h"
 #include "fresh.h"
+#include "init.h"
+#include "watches.h"
 
 #define KILL_NS (5 * NSEC_PER_SEC) /* for what cannot be killed at once, or not at all */
+constexpr int EXIT_GODWIT = 125; /* godwit exec has this exit code for failures of its own. */
 
 struct life {
 	int orders; /* the executor's end is its life */
 	int signals;
 	pid_t main; /* 0 once it has ended */
 	pid_t group;
+	pid_t self_on_node, main_on_node; /* Outside of the pid namespace of a view, processes have other pids. */
+	struct init init;
+	bool watches_output; /* DESCRIPTOR_WATCHED */
 	bool relay, sync, tty, abrupt; /* see keeper_start */
 	bool delivered; /* see keeper_order */
 	bool interrupted; /* the caller has passed on a signal that asks for the end */
@@ -53,6 +61,8 @@ struct life {
 	struct held {
 		int number, fd; /* as the command has it, and our copy */
 		int64_t place; /* where it began, if it is a file, else -1 */
+		bool at_end; /* It is an output that began at the end of its file, and does not append. */
+		bool in_turns; /* DESCRIPTOR_TURNS */
 	} given[DESCRIPTORS_MAX]; /* besides its streams; standard input, if there, first */
 	size_t n_given;
 	struct rlimit own[RLIM_NLIMITS];
@@ -157,7 +167,7 @@ static void outlive_descendants(const struct life *k)
 
 static bool note(const struct life *k, enum keeper_note_kind kind, int value, const struct err *e)
 {
-	struct keeper_note n = {.kind = kind, .value = value};
+	struct keeper_note n = {.kind = kind, .value = value, .keeper = k->self_on_node};
 
 	if (e)
 		n.err = *e;
@@ -237,10 +247,15 @@ static int place_descriptors(const struct life *k, const struct keeper_start *s,
 }
 
 /* In the child. Returns only with an errno. */
-static int become_command(const struct life *k, const struct keeper_start *s, int tty)
+static int become_command(struct life *k, const struct keeper_start *s, int tty)
 {
-	int r;
+	int r = 0;
 
+	k->main_on_node = init_pid_on_node(&k->init);
+	if (k->init.socket >= 0)
+		r = init_set_next_pid(&k->init, MAX(init_first_descendant(&k->init, getpid()), INIT_FIRST_FREE));
+	if (r < 0)
+		return -r;
 	(void)setpgid(0, 0);
 	if (tty >= 0)
 		(void)tcsetpgrp(tty, getpid()); /* SIGTTOU is blocked */
@@ -263,7 +278,7 @@ static pid_t start_command(struct life *k, const struct keeper_start *s, int tty
 	pid_t pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork): for its speed */
 
 	if (pid == 0) {
-		/* It makes system calls, and writes what nobody here reads afterwards: errno and environ. */
+		/* It makes system calls, and writes only its pid, and what nobody here reads: errno and environ. */
 		error = become_command(k, s, tty); /* NOLINT(clang-analyzer-unix.Vfork) */
 		_exit(127);
 	}
@@ -278,11 +293,6 @@ static pid_t start_command(struct life *k, const struct keeper_start *s, int tty
 
 /* ---- what it has open besides ------------------------------------------------------------------------------------ */
 
-static bool has_input(const struct life *k)
-{
-	return k->n_given && k->given[0].number == 0;
-}
-
 /* The command has begun: only where it gets to in files is of interest. Of what else we held open the end could not be
  * seen. */
 static void keep_files(struct life *k)
@@ -295,22 +305,29 @@ static void keep_files(struct life *k)
 		else
 			k->given[n++] = k->given[i];
 	k->n_given = n;
+	for (i = 0; i < n; i++)
+		if (k->given[i].at_end)
+			note(k, NOTE_WRITES, k->given[i].number, NULL);
 }
 
 /* Says where the command has left its files; of standard input in its last note. */
-static void forget_given(struct life *k)
+static void forget_given(struct life *k, bool has_descendants)
 {
 	struct keeper_note n = {.kind = NOTE_PLACE};
 
 	while (k->n_given) {
 		const struct held *g = &k->given[--k->n_given];
 		off_t now = g->place < 0 ? -1 : lseek(g->fd, 0, SEEK_CUR);
+		/* Descendants and the caller's shell would write over each other, so both append from now on. */
+		bool stays_shared = g->in_turns && has_descendants;
 
+		if (stays_shared)
+			(void)fcntl(g->fd, F_SETFL, fcntl(g->fd, F_GETFL) | O_APPEND);
 		(void)close(g->fd);
 		if (g->number == 0) {
 			k->ended.placed = now >= 0;
 			k->ended.place = (uint64_t)(now - g->place);
-		} else if (now >= 0 && now != g->place) {
+		} else if (now >= 0 && (now != g->place || g->at_end) && !stays_shared) {
 			n.value = g->number;
 			n.place = (uint64_t)(now - g->place);
 			(void)!send(k->orders, &n, sizeof(n), MSG_NOSIGNAL);
@@ -343,8 +360,9 @@ static int copy_of(const struct life *k, const struct keeper_start *s, int numbe
 {
 	int fd = s->fd[number] == KEEPER_TTY ? tty : s->fd[number];
 
-	if (number == 0 && has_input(k))
-		fd = k->given[0].fd;
+	for (size_t i = 0; i < k->n_given; i++)
+		if (k->given[i].number == number)
+			fd = k->given[i].fd;
 	fd = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3);
 	return fd < 0 ? -EBADF : fd;
 }
@@ -368,6 +386,33 @@ static int open_given(const struct life *k, const struct keeper_start *s, const 
 	return fd;
 }
 
+/* Behind a pipe, the command cannot tell that this file is its own output. It could copy it to itself for ever. */
+static int watch_output(struct life *k, const struct descriptor *d, struct err *e)
+{
+	_cleanup_close_ int file = open(d->path, O_PATH | O_CLOEXEC);
+	int r = file < 0 ? -EACCES : init_watch(&k->init, file);
+
+	k->watches_output = r == 0;
+	if (r == 0 || r == -EACCES) /* Then the command cannot read the file either. */
+		return 0;
+	return err_set(e, r, "it cannot keep the command from reading its output file: %s; append to that file with >>",
+		       strerror(-r));
+}
+
+static void check_output(struct life *k, bool has_descendants)
+{
+	int r = k->watches_output ? init_check_watch(&k->init, has_descendants) : 0;
+
+	k->watches_output = false;
+	if (r == 0)
+		return;
+	k->ended.value = W_EXITCODE(EXIT_GODWIT, 0);
+	(void)err_set(&k->ended.err, -EBUSY,
+		      "the command %s read its own output file, which it cannot recognise on another node; put that "
+		      "file elsewhere, or open it with >>",
+		      r > 0 ? "has" : "may have");
+}
+
 /* -errno with e: the command needs what is not here. */
 static int take_given(struct life *k, struct keeper_start *s, int tty, struct err *e)
 {
@@ -380,13 +425,19 @@ static int take_given(struct life *k, struct keeper_start *s, int tty, struct er
 			return err_reason(e, REASON_PROTOCOL, -EPROTO, "its descriptors cannot be read");
 		if (d.kind == DESCRIPTOR_PIPE)
 			continue;
-		fd = open_given(k, s, &d, tty, e);
+		fd = d.kind == DESCRIPTOR_WATCHED ? -EBUSY : open_given(k, s, &d, tty, e);
+		if (fd < 0 && d.number == 1 && watch_output(k, &d, e) < 0)
+			return e->code;
 		if (fd < 0 && d.needed)
 			return fd;
 		if (fd < 0)
 			continue;
-		k->given[k->n_given++] = (struct held){
-		    .number = d.number, .fd = fd, .place = S_ISREG(d.mode) ? lseek(fd, 0, SEEK_CUR) : -1};
+		k->given[k->n_given++] = (struct held){.number = d.number,
+						       .fd = fd,
+						       .place = S_ISREG(d.mode) ? lseek(fd, 0, SEEK_CUR) : -1,
+						       .at_end = (d.number == 1 || d.number == 2) &&
+								 !(d.flags & O_APPEND) && d.offset == d.size,
+						       .in_turns = d.kind == DESCRIPTOR_TURNS};
 		if (d.number == 0) /* its caller need send nothing more */
 			(void)close(take_fd(&s->fd[0]));
 	}
@@ -438,7 +489,7 @@ static bool bring_to_server(struct life *k)
 static void look(struct life *k)
 {
 	struct rusage used;
-	bool ended = false;
+	bool ended = false, has_exited = false;
 	pid_t pid;
 	int status;
 
@@ -455,12 +506,16 @@ static void look(struct life *k)
 		}
 		k->main = 0;
 		k->ended = (struct keeper_note){.kind = NOTE_ENDED, .value = status, .usage = exec_usage_of(&used)};
-		forget_given(k);
+		has_exited = true;
+	}
+	if (has_exited) {
+		forget_given(k, pid == 0);
+		check_output(k, pid == 0);
 		ended = !(k->sync || k->far >= 0 || settle_is_due(k->run)) || !bring_to_server(k);
 	}
 	if (!ended)
 		return;
-	if (settle_find_loss(k->run, getpid(), SETTLE_BELOW, k->begun_ns, &k->ended.err) < 0 && !k->ended.value)
+	if (settle_find_loss(k->run, k->self_on_node, SETTLE_BELOW, k->begun_ns, &k->ended.err) < 0 && !k->ended.value)
 		k->ended.value = W_EXITCODE(EX_IOERR, 0);
 	/* Without a child there is no descendant, either. A terminal or a new /tmp would pass to the next one. */
 	k->ended.alone = pid < 0 && !k->tty && !*k->view.top;
@@ -497,6 +552,13 @@ static int await_command(int orders, struct keeper_start *s)
 	return r;
 }
 
+static void lead_session(struct life *k)
+{
+	(void)setsid();
+	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	k->self_on_node = init_pid_on_node(&k->init);
+}
+
 /* All that can be done before there is a command. */
 static int prepare(struct life *k)
 {
@@ -513,8 +575,7 @@ static int prepare(struct life *k)
 	if (k->orders > 3)
 		(void)close_range(3, (unsigned)k->orders - 1, 0);
 	(void)close_range((unsigned)k->orders + 1, ~0U, 0);
-	(void)setsid();
-	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
+	lead_session(k);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	k->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -537,7 +598,32 @@ static int enter_view(struct life *k, const struct view *request, struct err *e)
 	if (run >= 0)
 		(void)snprintf(k->run, sizeof(k->run), "/proc/self/fd/%d", run);
 	k->far = view_enter(v, e);
-	return k->far < 0 ? k->far : 0;
+	if (k->far < 0 || !v->digest)
+		return k->far < 0 ? k->far : 0;
+	if (init_start(&k->init, e) < 0)
+		return e->code;
+	lead_session(k);
+	return watches_refuse(e);
+}
+
+/* Reserves the caller's pid for the next child. Returns 0, or -errno with e. */
+static int reserve_pid(const struct life *k, pid_t pid, struct err *e)
+{
+	int r = k->init.socket < 0 ? 0 : init_set_next_pid(&k->init, pid);
+
+	if (r == 0)
+		return 0;
+	return err_set(e, r, "it cannot give the command the pid %d: %s", pid,
+		       r == -ERANGE ? "set kernel.pid_max to the same value on all nodes" : strerror(-r));
+}
+
+static void forget_loss()
+{
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, LOSS_SIGNAL);
+	(void)sigtimedwait(&set, nullptr, &(struct timespec){});
 }
 
 static void drop_capabilities(void)
@@ -564,6 +650,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	} else if (k->far >= 0) {
 		view_renew(k->far);
 	}
+	forget_loss();
 	k->served = true;
 	k->relay = s->relay;
 	k->tty = s->tty != NULL;
@@ -580,7 +667,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	if (k->far >= 0 ? view_change_directory(&s->place, k->view.node, &e) < 0
 			: place_enter(&s->place, &e) < 0 && (!anywhere_fits(s->argv) || anywhere_enter() < 0))
 		fail(k, EXEC_ERROR_PLACE, &e);
-	if (take_given(k, s, tty, &e) < 0)
+	if (take_given(k, s, tty, &e) < 0 || reserve_pid(k, s->pid, &e) < 0)
 		fail(k, EXEC_ERROR_PLACE, &e);
 	e = (struct err){0};
 	k->sync = s->sync || (k->far < 0 && place_is_served_by(&s->place));
@@ -603,7 +690,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 			(void)close(s->fd[i]);
 	if (tty >= 0)
 		(void)close(tty);
-	note(k, NOTE_STARTED, k->main, NULL);
+	note(k, NOTE_STARTED, k->main_on_node, NULL);
 }
 
 /* Until there is nothing of the command any more, true, or the executor's end is closed. */
@@ -635,7 +722,7 @@ static bool keep(struct life *k)
 
 void keeper_live(struct keeper_start *s, int orders)
 {
-	struct life k = {.orders = orders, .far = -1};
+	struct life k = {.orders = orders, .far = -1, .init.socket = -1};
 	int r = prepare(&k), error;
 
 	do {

@@ -10,6 +10,9 @@
  * A new keeper has CAP_SYS_ADMIN, to enter the view of its first command. It gives that up before it follows a pointer
  * of the executor's, and then serves only commands with the same view.
  *
+ * A keeper is a supervisor (base/readers.h). It leaves LOSS_SIGNAL pending, where the executor looks for it before it
+ * passes on the end of an output. A note could come later than that end.
+ *
  * As a subreaper (prctl(2)) it becomes the parent of each descendant whose own parent has ended, so that none escapes
  * but one that it may not signal (a program with the set-user-ID bit). It leads the session; the command has a process
  * group of its own in it, so that job control finds a parent outside that group, as it would with a shell.
@@ -34,6 +37,7 @@ struct keeper_start {
 	struct view view;
 	struct rlimit limits[RLIM_NLIMITS];
 	uint64_t ignored, blocked; /* signals, bit N-1 for N */
+	pid_t pid; /* which it has in a whole-tree view */
 	mode_t mask;
 	int nice;
 	int fd[3]; /* its descriptors 0, 1, 2; -1: closed, or what is below */
@@ -54,6 +58,7 @@ enum keeper_note_kind {
 	NOTE_ENDED,
 	NOTE_CONTENT, /* all of the standard input is wanted before it begins */
 	NOTE_PLACE, /* descriptor `value` is a file, in which the command has moved by `place` */
+	NOTE_WRITES, /* descriptor `value` is a file, at whose end the command has begun to write */
 	NOTE_STARTS, /* comes before NOTE_STARTED; a keeper that cannot send it starts nothing */
 };
 
@@ -61,11 +66,12 @@ enum keeper_note_kind {
 struct keeper_note {
 	enum keeper_note_kind kind;
 	int value; /* STARTED: pid; ERROR: enum exec_error; STOPPED: signal; ENDED: status of wait(2) */
+	pid_t keeper; /* STARTS: its own pid. Pids are those of the node */
 	struct exec_usage usage; /* ENDED */
 	bool alone; /* ENDED: it has left nothing behind, and the keeper waits for another */
 	bool placed; /* ENDED: its standard input was a file, in which it has got so far */
 	uint64_t place; /* ENDED: from where it began */
-	struct err err; /* ERROR; ENDED: it has lost writes, if there is a code */
+	struct err err; /* ERROR; ENDED: it has lost writes or read its output, if there is a code */
 };
 
 /* To the keeper. */

@@ -240,6 +240,8 @@ static void outlet_event(void *arg, int fd, uint32_t events)
 		if (command_finish(c))
 			return;
 	} else { /* the end of a pipe, EIO of a terminal */
+		if (command_fail_if_lost(c))
+			return;
 		outlet_end(o);
 		if (command_finish(c))
 			return;

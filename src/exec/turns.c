@@ -84,6 +84,11 @@ bool turns_others_wait(int fd)
 	return count_holders(fd) == n;
 }
 
+bool turns_is_alone(int fd)
+{
+	return count_holders(fd) == 1;
+}
+
 bool turns_parent_has(int fd)
 {
 	return syscall(SYS_kcmp, getpid(), getppid(), KCMP_FILE, fd, fd) == 0 || has(getppid(), fd);

@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "exec/init.h"
 #include "remote.h"
 #include "cli/core/reason.h"
 
@@ -134,6 +135,14 @@ int exec_own_broker(const char *control, struct err *e)
 	return start_broker(control, listening, e) < 0 ? e->code : take_fd(&fd);
 }
 
+/* A broker in the pid namespace of a view could not examine the node's other callers. */
+static bool is_in_view()
+{
+	char name[32];
+
+	return file_read_small("/proc/1/comm", name, sizeof(name)) > 0 && !strncmp(name, INIT_NAME, strlen(INIT_NAME));
+}
+
 /* A batch job, a service or a session takes its broker along when it ends. So each has its own, while there are few. */
 int exec_broker(const char *control, struct err *e)
 {
@@ -143,6 +152,8 @@ int exec_broker(const char *control, struct err *e)
 
 	if (fd >= 0)
 		return fd;
+	if (is_in_view())
+		return exec_own_broker(control, e);
 	first = fd == -ECONNREFUSED && broker_count() >= BROKERS_MOST ? BROKER_SHARED : 0;
 	fd = -EPERM;
 	for (unsigned number = first; (fd == -EPERM || fd == -EAGAIN) && number < first + BROKER_NAMES; number++) {

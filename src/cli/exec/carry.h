@@ -12,6 +12,7 @@ struct outlet {
 	uint32_t written; /* and not told yet */
 	bool closed; /* nobody reads it here */
 	bool ended; /* nobody writes it there */
+	bool appends; /* This process has set O_APPEND meanwhile. */
 	int error; /* errno, if it is closed for another reason than its reader's end */
 };
 
@@ -26,6 +27,7 @@ struct carrying {
 	bool ended; /* the command has, and its result is known */
 	bool unsent; /* some of its own output is still to come */
 	bool over; /* nothing more comes */
+	bool cut_off; /* The command has ended, and the rest of its descendants' output is lost. */
 	int unread; /* errno, if standard input has ended by an error */
 	struct buf keys; /* the last ones that were sent from a terminal */
 	struct buf returned; /* what the command's terminal has taken in, and the command has not read */

@@ -253,6 +253,7 @@ static int describe(struct exec_session *s, struct err *e)
 				    .abrupt = s->abrupt,
 				    .view = s->digest,
 				    .root_ns = s->view ? view_root_time() : 0,
+				    .pid = getpid(),
 				    .top = wire_str(s->far ? s->far : "")};
 	struct winsize w;
 	int r;
@@ -403,14 +404,12 @@ static int prepare_to_leave(struct exec_session *s, bool may_stay, struct err *e
 
 	if (s->view && exec_check_words(s->argv, script, e) < 0)
 		return e->code;
-	if (may_stay && exec_names_files_by_pid(s->argv, script))
-		return err_set(e, -EXDEV, "a name with $$ is not unique among nodes (use mktemp)");
 	/* Keys that are typed ahead are sent to the command, and those that it leaves must come back. */
 	if (may_stay && input && isatty(0) && exec_in_foreground() && !(s->tty && exec_can_retype()))
 		return err_set(
 		    e, -ENOTTY,
 		    "another node would take keys that are meant for the next program (avoid that with --no-stdin)");
-	return given_find(&s->given, s->open, input && !(s->tty & 1), s->argv, script, may_stay, e);
+	return given_find(&s->given, s->open, input && !(s->tty & 1), s->view, s->argv, script, may_stay, e);
 }
 
 /* Nothing shows beforehand that a command will use a descriptor which its parent has open, too. */

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a view (exec/view.h) cannot give a command: named pipes, sockets, devices, other processes and privileges. Nor
- * can a command tell there that a file is its own output, as cat, grep and tar do before they read it.
+ * What a view (exec/view.h) cannot give a command: named pipes, sockets, devices, other processes and privileges.
  * Promise: it finds those that the command's words or its script name. Must not: open anything but a regular file.
  */
-#include <ctype.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,58 +102,6 @@ const char *exec_read_script(char *const argv[])
 	return is_shell || !strncmp(text, "#!", 2) ? text : "";
 }
 
-/* Returns true if the word is the output's path, a pattern for it, or a directory above it. */
-static bool leads_to(const char *word, const char *output)
-{
-	char path[PATH_MAX];
-
-	if (strpbrk(word, "*?["))
-		return fnmatch(basename(word), basename(output), FNM_PERIOD) == 0;
-	return realpath(word, path) && mounts_path_is_under(output, path);
-}
-
-static int check_output(char *const argv[], struct err *e)
-{
-	char output[PATH_MAX];
-	struct stat st;
-
-	if (fstat(STDOUT_FILENO, &st) < 0 || !S_ISREG(st.st_mode) || !realpath("/proc/self/fd/1", output))
-		return 0;
-	for (size_t i = 1; argv[i]; i++) {
-		_cleanup_free_ char *words = strdup(argv[i]);
-		bool found = leads_to(argv[i], output);
-
-		/* Of a shell's command line, only patterns with a fixed part count. */
-		for (char *rest = words, *word; !found && (word = strsep(&rest, SEPARATORS));)
-			found = strchr(word, '*') && word[strspn(word, "*$")] && leads_to(word, output);
-		if (found)
-			return err_set(
-			    e, -EXDEV,
-			    "the command may read its own output file by \"%.200s\"; put that file elsewhere", argv[i]);
-	}
-	return 0;
-}
-
-static bool has_pid_in_name(const char *text)
-{
-	for (const char *p = text; (p = strstr(p, "$$")); p += 2) {
-		bool has_prefix = p > text && (isalnum((unsigned char)p[-1]) || strchr("./_-", p[-1]));
-		bool is_in_proc = p - text >= 6 && !strncmp(p - 6, "/proc/", 6);
-
-		if ((has_prefix && !is_in_proc) || p[2] == '.')
-			return true;
-	}
-	return false;
-}
-
-bool exec_names_files_by_pid(char *const argv[], const char *script)
-{
-	for (size_t i = 0; argv[i]; i++)
-		if (has_pid_in_name(argv[i]))
-			return true;
-	return has_pid_in_name(script);
-}
-
 int exec_check_words(char *const argv[], const char *script, struct err *e)
 {
 	for (size_t i = 0; argv[i]; i++) {
@@ -164,5 +109,5 @@ int exec_check_words(char *const argv[], const char *script, struct err *e)
 		if (check_word(argv[i], i < 4, e) < 0 || (strpbrk(argv[i], SEPARATORS) && check_text(argv[i], e) < 0))
 			return e->code;
 	}
-	return check_output(argv, e) < 0 ? e->code : check_text(script, e);
+	return check_text(script, e);
 }

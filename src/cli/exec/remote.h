@@ -24,8 +24,6 @@ int exec_own_broker(const char *control, struct err *e) _must_check_; /* the sam
 const char *exec_read_script(char *const argv[]);
 /* Returns 0, or -EXDEV with e if the command names something that only this node can give it. */
 int exec_check_words(char *const argv[], const char *script, struct err *e) _must_check_;
-/* Returns true if a shell is to put its pid into a name, which a command on another node may choose as well. */
-bool exec_names_files_by_pid(char *const argv[], const char *script);
 
 #define EXEC_TAIL 16384
 

@@ -22,6 +22,7 @@
 #include "base/confinement.h"
 #include "base/env.h"
 #include "base/file.h"
+#include "base/readers.h"
 #include "base/settle.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
@@ -285,32 +286,42 @@ static void begun(struct carrying *c)
 	exec_say_winsize(c); /* it may have changed meanwhile */
 }
 
-/* The command has moved the offset of a file: exec/descriptors.h. */
-static void on_offset(struct carrying *c, int fd, int64_t distance)
+/* While the command writes at the end of a file, this node's offset lags behind. Whoever writes by it must append,
+ * as a shell does that has lost this process to SIGKILL. */
+static void set_appending(struct carrying *c, int fd, bool appends)
+{
+	int flags = fcntl(fd, F_GETFL);
+
+	if (c->out[fd].appends != appends && flags >= 0)
+		(void)fcntl(fd, F_SETFL, appends ? flags | O_APPEND : flags & ~O_APPEND);
+	c->out[fd].appends = appends;
+}
+
+/* The command has an offset of its own in a file: exec/descriptors.h. */
+static void on_offset(struct carrying *c, const struct wire_exec_offset *m)
 {
 	static struct descriptor d;
+	bool is_output = m->fd == 1 || m->fd == 2;
 
 	for (char **word = c->s->given.words; word && *word; word++) {
 		/* A duplicate has moved with the descriptor that it copies. */
-		if (descriptor_scan(&d, *word) < 0 || d.number != fd || d.same)
+		if (descriptor_scan(&d, *word) < 0 || d.number != m->fd || d.same)
 			continue;
-		if (d.flags & O_APPEND && (d.flags & O_ACCMODE) == O_WRONLY)
-			(void)lseek(fd, 0, SEEK_END);
+		if (is_output && !(d.flags & O_APPEND))
+			set_appending(c, m->fd, !m->last);
+		if (!m->last)
+			continue;
+		if (d.flags & O_APPEND && (is_output || (d.flags & O_ACCMODE) == O_WRONLY))
+			(void)lseek(m->fd, 0, SEEK_END);
 		else
-			(void)!input_advance(fd, (int64_t)d.offset, distance, &c->clash);
+			(void)!input_advance(m->fd, (int64_t)d.offset, m->distance, &c->clash);
 	}
 }
 
 static int on_data(struct carrying *c, const struct wire_exec_data *m)
 {
 	struct outlet *o;
-	int64_t distance;
 
-	if (m->fd > 2 && m->data.len == sizeof(distance)) {
-		memcpy(&distance, m->data.data, sizeof(distance));
-		on_offset(c, m->fd, distance);
-		return 0;
-	}
 	if (m->fd == 0 && c->s->tty & 1)
 		return buf_append(&c->returned, m->data.data, m->data.len);
 	if (m->fd < 1 || m->fd > 2)
@@ -402,6 +413,7 @@ static int frame(struct carrying *c, const struct wire_header *h, const uint8_t 
 		ON(EXEC_EXIT, exec_exit, ended(c, &m))
 		ON(EXEC_STOPPED, exec_stopped, write_last_words(c); exec_stop_too(c))
 		ON(EXEC_DATA, exec_data, return on_data(c, &m))
+		ON(EXEC_OFFSET, exec_offset, on_offset(c, &m))
 		ON(EXEC_WINDOW, exec_window, on_window(c, &m, e))
 		ON(EXEC_EOF, exec_eof, on_eof(c, m.fd))
 		ON(EXEC_SILENT, exec_silent, on_silence(c, !m.heard))
@@ -413,6 +425,7 @@ static int frame(struct carrying *c, const struct wire_header *h, const uint8_t 
 static void lost(struct carrying *c, struct err *e)
 {
 	if (c->ended) { /* what others had to say is lost, but not the command */
+		c->cut_off = true;
 		over(c, EXEC_DONE);
 		return;
 	}
@@ -541,7 +554,8 @@ static void pass_on_end(struct carrying *c)
 		return;
 	c->out[1].closed = true;
 	flush_output(c);
-	let_go(1);
+	if (!c->s->given.has_output) /* The offset of that file is yet to come back. */
+		let_go(1);
 }
 
 /* The command has ended, but processes that it has started still hold its streams. Here they would outlive it, and
@@ -565,6 +579,8 @@ static void leave_behind(struct carrying *c, struct err *e)
 				let_go(i);
 		(void)step(c, e);
 	}
+	if (pid == 0 && (c->cut_off || c->result == EXEC_LOST))
+		(void)readers_kill_with(&(pid_t){getpid()}, 1);
 	if (pid == 0)
 		_exit(0);
 }

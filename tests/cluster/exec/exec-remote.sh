@@ -468,8 +468,6 @@ says "a named pipe stays here" 125 "meet is a named pipe of this node" g godwit 
 on n1 mkfifo -m 666 "$PWD/apart/tube"
 says "one that it finds by itself cannot be opened" 1 "Object is remote" g godwit exec --from n2 sh -c 'cat apart/tub?'
 is "one that it makes works" hello "$(g godwit exec --from n2 sh -c 'p=/dev/shm/own$$; mkfifo $p && { echo hello >$p & cat $p; rm $p; }' 2>&1)"
-says "so does a command that may read its own output" 125 "its own output file" g sh -c 'godwit exec --from n2 tar c . >own.tar'
-says "also by a pattern" 125 "its own output file" g sh -c 'godwit exec --from n2 sh -c "cat *.tar" >own.tar'
 is "a detached child gets all of a pipe" 300000 "$(g bash -c 'mkfifo returned; { seq 9; cat returned; seq 10 300000; } |
 	{ godwit exec --from n2 setsid -f wc -l; : >returned; }')"
 echo 'cat <&5' >reads5

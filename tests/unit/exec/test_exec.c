@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "exec/anywhere.h"
 #include "exec/descriptors.h"
 #include "exec/frames.h"
+#include "exec/init.h"
 #include "exec/input.h"
 #include "exec/mounts.h"
 #include "exec/place.h"
@@ -376,6 +378,35 @@ static void a_pipe_keeps_what_is_not_read(void **state)
 	(void)close(p[0]);
 }
 
+static pid_t distance(pid_t a, pid_t b, pid_t pid_max)
+{
+	return MIN(abs(a - b), pid_max - abs(a - b));
+}
+
+static void descendants_of_commands_are_far_apart(void **)
+{
+	static const pid_t ranges[] = {32768, 65536, 1000000, 4194304};
+	static bool taken[65536];
+
+	for (const pid_t *max = ranges; max < ranges + ARRAY_SIZE(ranges); max++) {
+		const struct init init = {.pid_max = *max, .step = init_find_step(*max)};
+		pid_t first = init_first_descendant(&init, 1000);
+
+		memset(taken, 0, sizeof(taken));
+		for (pid_t d = 1; d < *max - 1000 && d < 65536; d++) {
+			pid_t start = init_first_descendant(&init, 1000 + d);
+
+			assert_in_range(start, 0, *max - 1);
+			assert_true(distance(start, 1000 + d, *max) >= *max / 4);
+			assert_true(distance(start, first, *max) >= *max / 10 / d);
+			if (*max <= (pid_t)sizeof(taken)) {
+				assert_false(taken[start]);
+				taken[start] = true;
+			}
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -389,6 +420,7 @@ int main(void)
 	    cmocka_unit_test(mounts_are_the_same_only_with_proof),
 	    cmocka_unit_test(a_file_is_opened_again),
 	    cmocka_unit_test(a_pipe_keeps_what_is_not_read),
+	    cmocka_unit_test(descendants_of_commands_are_far_apart),
 	    cmocka_unit_test(frames_come_in_pieces),
 	    cmocka_unit_test(a_broker_is_found_by_its_name),
 	};

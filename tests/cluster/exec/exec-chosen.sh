@@ -1,0 +1,115 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-or-later
+#
+# On a node that Godwit chooses, a command has its own output file and its caller's pid, and does not wait for events that
+# cannot come. On any node, the loss of one of its processes reaches the readers of godwit exec.
+# check: timeout 300
+# shellcheck disable=SC2016 # expanded in the nodes
+set -u
+# shellcheck source=tests/lib/lib.sh
+. "$(dirname "$0")/../../lib/lib.sh" exec-chosen.sh
+
+g() { timeout 60 godwit sandbox on -u games n1 env --default-signal=INT "$@" </dev/null; }
+# in_dir SCRIPT [WORD...]: in an empty directory below $place, where $x starts a command on n2, or as the words say
+in_dir() {
+	local script=$1
+	shift
+	g env x="${*:-godwit exec --from n2}" sh -c "cd \$(mktemp -dp $place) && mkfifo ../meet\$\$ && meet=../meet\$\$ || exit; $script" 2>&1
+}
+alike() { is "$1" "$(in_dir "$2" env)" "$(in_dir "$2")"; }
+
+mkdir -m 777 "$work/shared" && cd "$work/shared" || exit 1
+up 3
+expect_soon "all see each other" n1 Nodes '{}' 'len(r["nodes"]) == 3 and all(x["state"] == "up" for x in r["nodes"])'
+on n1 mkdir -m 777 /run/only-here
+cat >seeks <<'END'
+import os
+os.write(1, b'size ?\nbody\n')
+os.pwrite(1, b'5', os.lseek(1, 0, os.SEEK_CUR) - 7)
+END
+cat >awaits <<'END'
+until [ -e "$1" ]; do sleep 0.05; done
+END
+export seeks="$python $PWD/seeks" awaits="sh $PWD/awaits"
+
+for place in "$work/shared" /run/only-here; do
+	echo "# output files in $place"
+	alike "grep knows its output" 'seq 99999 >in; $x sh -c "grep -r 9 ." >out; echo $?; cksum out'
+	alike "so does tar" 'seq 99999 >in; $x sh -c "tar cf - ." >a.tar; echo $?; tar tf a.tar'
+	alike "and cat, by a name that is computed" 'seq 9 >out; $x sh -c "cat ou\$(echo t)" >>out; echo $?; cksum out'
+	alike "a header is filled in" '$x $seeks >out; cat out'
+	alike "also in the background" '$x $seeks >out & wait; cat out'
+	alike "and between the lines of a script" '{ echo 1; $x $seeks; $seeks; $x true; $seeks; } >out; cat out'
+	alike "a log is complete, and in order" '$x sh -c "echo 1; echo 2 >&2; echo 3 >&3; wc -l <out" >out 2>&1 3>&1; cat out'
+	alike "so is one of errors" '$x sh -c "echo 1 >&2; cat err" 2>err'
+	alike "a file is overwritten in place" 'seq 9 >out; $x echo a 1<>out; { $x echo b; echo c; } 1<>out; cat out'
+	alike "a detached writer and the script keep their lines" '{ $x sh -c "echo 1; { $awaits go; echo 3; : >done; } &"; echo 2
+		: >go; $awaits done; echo 4; } >out; cat out'
+	alike "so does a script that has killed its command" '{ $x sh -c "echo 1; echo \$\$ >p; mv p pid; $awaits never"; echo 2; } >out 2>/dev/null &
+		$awaits pid; kill -KILL $(cat pid); wait; cat out'
+	for how in '>' '>>'; do
+		is "concurrent writers with $how keep all lines, on other nodes" "$(seq -f 'n2 %g' 24)" \
+			"$(in_dir "seq 24 | xargs -P 8 -n 1 \$x sh -c 'echo \$(uname -n) \$0' $how out; sort -k 2n out")"
+	done
+	alike "and so do orphans" '(for i in 1 2 3 4; do ($awaits go; exec $x sh -c "echo $i; : >$i") & done) >out; : >go
+		until [ $(wc -l <out) = 4 ]; do sleep 0.05; done; sort out'
+	said=$(in_dir 'seq 99999 >in; echo in out | xargs $x sh -c "cat \"\$@\"; true" sh >out; echo $?')
+	has "one of them that reads the file fails" 123 "$said"
+	has "and says what helps" "has read its own output file, which it cannot recognise on another node; put that file elsewhere" "$said"
+	is "others may read it meanwhile" "1 2 0" "$(in_dir '{ echo go | xargs $x sh -c "echo 1; $awaits \$0; echo 2"; echo $?; } >out &
+		until grep -qs 1 out; do sleep 0.05; done; : >go; wait; cat out' | xargs)"
+done
+on n1 sh -c 'mkdir /run/small && mount -t tmpfs -o size=64k,mode=777 none /run/small'
+says "a full disk fails the command" 1 "No space left on device" g sh -c 'godwit exec --from n2 seq 999999 >/run/small/out'
+
+echo "# pids"
+is "a command has its caller's pid" 1 "$(in_dir 'sh -c "echo \$\$; exec $x sh -c \"echo \\\$\\\$; cd /proc/self && basename \\\$(pwd -P)\""' | uniq | wc -l)"
+is "the descendants of commands on two nodes have pids of their own" 48 "$(in_dir 'for n in n2 n3 n2 n3 n2 n3; do
+	godwit exec --from $n bash -c "for i in \$(seq 8); do (echo \$BASHPID); done" & done; wait' | sort -u | grep -c '^[0-9]*$')"
+is "a script that names a file by its pid may leave" n2 "$(in_dir '$x sh -c "uname -n >tmp.\$\$; cat tmp.\$\$"')"
+is "signals reach it" 143 "$(in_dir '$x sh -c ": >up; exec sleep 1234" & $awaits up; kill $!; wait $! 2>/dev/null; echo $?')"
+start killed n1 -u games godwit exec --from n2 sh -c 'setsid sleep 1777 & (sleep 1777 &); echo up; sleep 1777'
+wait_for "a command has descendants" 30 grep -q up "$work/killed/out"
+on n1 kill -KILL "$pid"
+wait_for "which end with its caller" 30 on n2 sh -c '! pgrep -x sleep'
+is "a command may start another" n3 "$(in_dir '$x godwit exec --node n3 --dir / uname -n')"
+is "which leaves the node's own callers a broker" n3 "$(on -u games n2 godwit exec --node n3 --dir / uname -n 2>&1)"
+echo covered >"$work/version"
+on n3 mount --bind "$work/version" /proc/version
+is "what covers a part of /proc stays there" covered "$(on -u man n1 godwit exec --from n3 cat /proc/version 2>&1)"
+
+echo "# watches"
+cat >watches <<'END'
+import ctypes, errno
+print(ctypes.CDLL(None, use_errno=True).inotify_init1(0) >= 0 or errno.errorcode[ctypes.get_errno()])
+END
+is "inotify is refused" ENOSYS "$(g godwit exec --from n2 "$python" watches 2>&1)"
+is "but not on a named node" True "$(g godwit exec --node n2 "$python" watches 2>&1)"
+is "tail follows what the caller appends" "1 2" "$(in_dir 'echo 1 >log; $x tail -s 0.05 -f log >out 2>/dev/null &
+	until grep -qs 1 out; do sleep 0.05; done; echo 2 >>log; until grep -q 2 out; do sleep 0.05; done; kill $!; cat out' | xargs)"
+
+echo "# a process of the command is lost with its host"
+cat >computes <<'END'
+import os
+print(os.getpid(), flush=True)
+while True:
+    pass
+END
+cat >piped <<'END'
+godwit exec --node n2 sh -c "$2" | { tee "$1.pid" | cat >/dev/null && echo complete; }
+echo "${PIPESTATUS[0]}"
+END
+guest="godwit run --node n3 $python computes"
+start last n1 -u games bash piped last "$guest; true"
+start behind n1 -u games bash piped behind "$guest &"
+for name in last behind; do
+	wait_for "$name begins" 30 test -s $name.pid
+	expect_soon "$name computes on n3" n2 Where "{\"pid\":$(cat $name.pid)}" 'r["node"] == "n3"'
+done
+godwit sandbox kill n3 all
+for name in last behind; do wait_for "$name ends" 120 test -s "$work/$name/status"; done
+is "the reader does not see a clean end" 125 "$(cat "$work/last/out")"
+has "and the loss is named" "was lost" "$(cat "$work/last/err")"
+is "nor after the command has ended" 0 "$(cat "$work/behind/out")"
+is "the next command is not blamed" n2 "$(g godwit exec --node n2 uname -n 2>&1)"
+result
