@@ -85,6 +85,15 @@ print(ctypes.CDLL(None, use_errno=True).inotify_init1(0) >= 0 or errno.errorcode
 END
 is "inotify is refused" ENOSYS "$(g godwit exec --from n2 "$python" watches 2>&1)"
 is "but not on a named node" True "$(g godwit exec --node n2 "$python" watches 2>&1)"
+cat >confined <<'END'
+import ctypes, os, sys
+seccomp = ctypes.CDLL('libseccomp.so.2')
+seccomp.seccomp_init.restype = ctypes.c_void_p
+assert seccomp.seccomp_load(ctypes.c_void_p(seccomp.seccomp_init(0x7fff0000))) == 0  # SCMP_ACT_ALLOW
+os.execvp(sys.argv[1], sys.argv[1:])
+END
+says "a further filter still confines" 125 "confined by a seccomp filter" \
+	g godwit exec --from n2 "$python" confined godwit exec --node n3 --dir / true
 is "tail follows what the caller appends" "1 2" "$(in_dir 'echo 1 >log; $x tail -s 0.05 -f log >out 2>/dev/null &
 	until grep -qs 1 out; do sleep 0.05; done; echo 2 >>log; until grep -q 2 out; do sleep 0.05; done; kill $!; cat out' | xargs)"
 
