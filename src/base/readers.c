@@ -16,7 +16,6 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "family_mark.h"
 #include "file.h"
 #include "sock_diag.h"
 
@@ -102,6 +101,16 @@ static struct statx stat_file(const struct process *p, int fd)
 	return x;
 }
 
+static dev_t device_of(struct statx x)
+{
+	return makedev(x.stx_dev_major, x.stx_dev_minor);
+}
+
+static bool is_same_file(const struct process *p, const struct open_file *a, const struct open_file *b)
+{
+	return a->ino == b->ino && device_of(stat_file(p, a->fd)) == device_of(stat_file(p, b->fd));
+}
+
 /* Returns the lowest descriptor for that inode whose access mode is not `except`, or nullptr. */
 static const struct open_file *find_file(const struct process *p, dev_t dev, uint64_t ino, unsigned except)
 {
@@ -109,7 +118,7 @@ static const struct open_file *find_file(const struct process *p, dev_t dev, uin
 		bool may_match = f->ino == ino && (f->flags & O_ACCMODE) != except;
 		struct statx x = may_match ? stat_file(p, f->fd) : (struct statx){};
 
-		if (x.stx_mode && makedev(x.stx_dev_major, x.stx_dev_minor) == dev)
+		if (x.stx_mode && device_of(x) == dev)
 			return f;
 	}
 	return nullptr;
@@ -133,9 +142,11 @@ static bool is_supervisor(const struct proc_stat *st)
 	       (!strcmp(st->comm, "godwit") && has_signal_in(st->pid, "SigCgt", LOSS_SIGNAL));
 }
 
+/* timeout(1) also leads a process group and ignores SIGTTOU, but it catches SIGQUIT. */
 static bool is_interactive_shell(const struct proc_stat *st)
 {
-	return st->tty_nr && st->pgrp == st->pid && has_signal_in(st->pid, "SigIgn", SIGTTOU);
+	return st->tty_nr && st->pgrp == st->pid && has_signal_in(st->pid, "SigIgn", SIGTTOU) &&
+	       has_signal_in(st->pid, "SigIgn", SIGQUIT);
 }
 
 static bool to_parent(struct proc_stat *st)
@@ -161,17 +172,58 @@ static bool have_same_user(pid_t a, pid_t b)
 
 /* ---- which readers are killed ---------------------------------------------------------------------------------- */
 
-/* A shell hands the pipe of <(...) to a command by a high descriptor that outlasts execve(). */
-static bool is_substituted(const struct process *p, const struct open_file *input)
+static int socket_option(int fd, int name)
+{
+	int value;
+
+	return getsockopt(fd, SOL_SOCKET, name, &value, &(socklen_t){sizeof(value)}) < 0 ? -1 : value;
+}
+
+/* The kernel hands out the lowest free number. A shell skips the low ones when it passes the pipe of <(...), and when
+ * it saves a standard descriptor during a redirection. */
+static bool is_placed_by_shell(const struct process *p, const struct open_file *f)
+{
+	bool low_ones_are_taken = p->n >= SHELL_FD_LEAST && p->files[SHELL_FD_LEAST - 1].fd < SHELL_FD_LEAST;
+
+	return f->fd >= SHELL_FD_LEAST && !low_ones_are_taken;
+}
+
+static bool is_substituted(const struct process *p, const struct open_file *f)
+{
+	return is_placed_by_shell(p, f) && !(f->flags & O_CLOEXEC);
+}
+
+/* Tells whether the process was given that file, as a standard descriptor or by a shell, and has not opened it. */
+static bool was_given(const struct process *p, const struct open_file *file)
 {
 	for (const struct open_file *f = p->files; f < p->files + p->n; f++)
-		if (f->ino == input->ino && f->fd >= SHELL_FD_LEAST && !(f->flags & O_CLOEXEC))
+		if ((f->fd <= STDERR_FILENO || is_substituted(p, f)) && is_same_file(p, f, file))
 			return true;
 	return false;
 }
 
-/* A server has a further socket, the master side of a terminal, or several pipes that it has opened for itself. */
-static bool serves_others(const struct process *p, const struct open_file *input)
+static bool is_own(const struct process *p, const struct open_file *f)
+{
+	return !was_given(p, f) && !is_placed_by_shell(p, f);
+}
+
+/* A socket serves others if it listens, or is the process's own connection to another process. One that the writer has
+ * as well is merely being handed down. */
+static bool is_serving_socket(const struct process *p, const struct open_file *f, dev_t dev,
+			      const struct process *writer)
+{
+	_cleanup_close_ int copy = proc_copy_fd(p->st.pid, f->fd);
+	ino_t peer;
+
+	if (copy < 0 || socket_option(copy, SO_ACCEPTCONN) == 1)
+		return true;
+	if (!is_own(p, f) || socket_option(copy, SO_TYPE) == SOCK_DGRAM || find_file(writer, dev, f->ino, O_RDONLY))
+		return false;
+	return sock_diag_unix_peer(f->ino, &peer) < 0 || !find_file(p, dev, peer, O_RDONLY);
+}
+
+/* A server has such a socket, the master side of a terminal, or several further pipes of its own. */
+static bool serves_others(const struct process *p, const struct open_file *input, const struct process *writer)
 {
 	int pipes = 0;
 
@@ -179,12 +231,32 @@ static bool serves_others(const struct process *p, const struct open_file *input
 		struct statx x = f->fd > STDERR_FILENO && f->ino != input->ino ? stat_file(p, f->fd) : (struct statx){};
 		bool is_master = S_ISCHR(x.stx_mode) && x.stx_rdev_major == PTMX_MAJOR &&
 				 x.stx_rdev_minor == PTMX_MINOR;
+		bool reads_pipe = S_ISFIFO(x.stx_mode) &&
+				  (f->flags & (O_ACCMODE | O_CLOEXEC)) == (O_RDONLY | O_CLOEXEC);
 
-		if (S_ISSOCK(x.stx_mode) || is_master)
+		if (is_master || (S_ISSOCK(x.stx_mode) && is_serving_socket(p, f, device_of(x), writer)))
 			return true;
-		pipes += S_ISFIFO(x.stx_mode) && (f->flags & (O_ACCMODE | O_CLOEXEC)) == (O_RDONLY | O_CLOEXEC);
+		pipes += reads_pipe && is_own(p, f) && !find_file(writer, device_of(x), f->ino, O_RDONLY);
 	}
 	return pipes >= PIPES_OF_SERVER;
+}
+
+static bool is_standard_error(const struct process *writer, const struct output *o)
+{
+	for (const struct open_file *f = writer->files; f < writer->files + writer->n; f++)
+		if (f->fd == STDERR_FILENO)
+			return is_same_file(writer, f, &o->file);
+	return false;
+}
+
+/* cron and ninja set a command apart, go by its status, and only keep a log of what it prints, errors included. cron
+ * does so in a forked copy of itself. A shell's pipe of $(timeout ...) is not closed on execve(). */
+static bool keeps_log(const struct process *p, const struct open_file *input, const struct process *writer,
+		      const struct output *o)
+{
+	if (p->st.session != writer->st.session)
+		return is_standard_error(writer, o) || (p->st.flags & PROC_FORKED);
+	return p->st.pgrp != writer->st.pgrp && (input->flags & O_CLOEXEC) && is_standard_error(writer, o);
 }
 
 /* Each worker of a pool has copies of the pipes by which its parent hears from the older workers. */
@@ -196,33 +268,23 @@ static bool is_left_from_fork(const struct process *p, const struct open_file *i
 	       find_file(&parent, o->dev, o->read_ino, O_WRONLY);
 }
 
-/* An ancestor outside of any job, such as cron, learns of the failure from its child's status. A process of another
- * user is killed only as a stage of the same pipeline, where Ctrl-C would reach it as well. */
-static bool must_die(const struct process *p, const struct open_file *input, const struct process *writer,
-		     const struct output *o)
+/* A process of another user fails only in the writer's process group, where Ctrl-C would reach it as well. */
+static bool must_fail(const struct process *p, const struct open_file *input, const struct process *writer,
+		      const struct output *o)
 {
-	bool above = is_ancestor(p->st.pid, writer->st), same_pipeline = !above && p->st.pgrp == writer->st.pgrp;
-	struct family_mark mark;
+	bool is_in_reach = p->st.pgrp == writer->st.pgrp || have_same_user(p->st.pid, writer->st.pid);
+	bool above = is_ancestor(p->st.pid, writer->st);
 
-	if (p->st.pid == 1 || holds_output(p, o) || (!same_pipeline && !have_same_user(p->st.pid, writer->st.pid)))
+	if (p->st.pid == 1 || holds_output(p, o) || !is_in_reach || (above && is_supervisor(&p->st)))
 		return false;
-	if (above && (is_interactive_shell(&p->st) || is_supervisor(&p->st)))
-		return false;
-	if (input->fd == STDIN_FILENO || is_substituted(p, input))
+	if (was_given(p, input) || is_interactive_shell(&p->st))
 		return true;
-	if (above && (p->st.session != writer->st.session || !family_mark_read(p->st.pid, &mark)))
+	if (above && keeps_log(p, input, writer, o))
 		return false;
-	return !serves_others(p, input) && !is_left_from_fork(p, input, o);
+	return !serves_others(p, input, writer) && !is_left_from_fork(p, input, o);
 }
 
 /* ---- the outputs of a victim ----------------------------------------------------------------------------------- */
-
-static int socket_option(int fd, int name)
-{
-	int value;
-
-	return getsockopt(fd, SOL_SOCKET, name, &value, &(socklen_t){sizeof(value)}) < 0 ? -1 : value;
-}
 
 /* Returns false for a file that has no end of stream to be mistaken. */
 static bool describe_output(const struct process *p, const struct open_file *f, struct output *ret)
@@ -232,7 +294,7 @@ static bool describe_output(const struct process *p, const struct open_file *f, 
 	_cleanup_close_ int copy = S_ISSOCK(x.stx_mode) ? proc_copy_fd(p->st.pid, f->fd) : -1;
 	int type = socket_option(copy, SO_TYPE);
 
-	*ret = (struct output){.file = *f, .dev = makedev(x.stx_dev_major, x.stx_dev_minor), .read_ino = f->ino};
+	*ret = (struct output){.file = *f, .dev = device_of(x), .read_ino = f->ino};
 	if (copy < 0)
 		return S_ISFIFO(x.stx_mode);
 	ret->kind = socket_option(copy, SO_DOMAIN) == AF_UNIX ? OUTPUT_UNIX : OUTPUT_TCP;
@@ -303,7 +365,11 @@ static void judge_reader(struct victims *all, pid_t pid, const struct process *w
 			continue;
 		if (o->kind == OUTPUT_UNIX && prepare_reset(all, writer->st.pid, o, pid, input->fd))
 			continue;
-		if (must_die(&p, input, writer, o))
+		if (!must_fail(&p, input, writer, o))
+			continue;
+		if (is_interactive_shell(&p.st)) /* The shell drops its command line, as after Ctrl-C. */
+			(void)kill(pid, SIGINT);
+		else
 			APPEND(all->pids, all->n, &pid);
 	}
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 yard = executable('yard', 'yard.c', dependencies : [base_dep, wire_dep, syscalls_dep, launch_dep])
 watcher = executable('watcher', 'watcher.c')
+executable('lost-writer', 'lost-writer.c', dependencies : base_dep)
 if not machine_code
   subdir_done() # such a build only moves tests/programs
 endif

@@ -5,6 +5,7 @@ Promise: every wait has a deadline; close() leaves no process of ours behind. Mu
 """
 import os
 import select
+import socket
 import subprocess
 import tempfile
 import time
@@ -21,6 +22,8 @@ class Yard:
         self.log = open(os.environ['YARD_LOG'], 'ab+') if 'YARD_LOG' in os.environ else tempfile.TemporaryFile('ab+')
         self.p = subprocess.Popen([f'{BUILD}/tests/lib/yard', '--bin', programs], stdin=subprocess.PIPE,
                                   stdout=subprocess.PIPE, stderr=self.log, env=env)
+        # A test reads the pipes of guests that it loses on purpose. With a listener it counts as a server, and is not killed.
+        self.listener = socket.create_server('', family=socket.AF_UNIX)
         self.buf = b''
         self.lines = []
         self.ended = {}      # pid -> [(how, text)]
@@ -136,3 +139,4 @@ class Yard:
         self.p.stdin.close()
         self.p.wait(60)
         self.log.close()
+        self.listener.close()

@@ -76,7 +76,9 @@ reads executed "137 " bash -c 'godwit exec --node n2 sh -c "echo part; : >there;
 reads loop "137 " bash -c 'while read -r; do :; done < <(godwit run --home --pin --checkpoints 0 writer)'
 reads fifo "137 " sh -c 'mkfifo fifo; godwit run --home --pin --checkpoints 0 writer >fifo & setsid wc -l fifo; exit'
 reads popen "137 " "${job[@]}" "$python" -IS -c 'import os; print(os.popen("exec writer").read())'
-reads caller "0 137" sh -c 'x=$(godwit run --home --pin --checkpoints 0 writer); echo $?'
+reads caller "137 " sh -c 'x=$(godwit run --home --pin --checkpoints 0 writer); echo $?'
+reads caller-of-retry "137 " sh -c 'x=$(godwit run --home --pin --checkpoints 0 --retry 1 writer); echo $?'
+reads caller-of-exec "137 " sh -c 'x=$(godwit exec --node n2 sh -c "echo part; : >there; exec sleep 1000"); echo $?'
 reads serving "0 -9" "${job[@]}" server pipe
 reads tcp "0 reset" server tcp
 reads unix "0 reset" server unix
