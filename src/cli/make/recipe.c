@@ -247,7 +247,7 @@ static int run_there(struct recipe *r, bool *here)
 	struct outputs outputs;
 	enum exec_result result = EXEC_NOT_BEGUN;
 	struct err e = {0};
-	bool in_view = !r->rule.why && !r->gatekeeper, again = false;
+	bool in_view = !r->rule.why, again = false;
 	uint64_t ended;
 	char why[400] = "";
 	off_t ends[3];
@@ -268,7 +268,7 @@ static int run_there(struct recipe *r, bool *here)
 		if (r->sync)
 			place_written(); /* by recipes that ran here */
 		result = exec_attempt(&s, &e);
-		again = result == EXEC_DONE && s.status && !s.interrupted && !r->gatekeeper &&
+		again = result == EXEC_DONE && s.status && !s.interrupted &&
 			recipe_failed_there(r, s.status, said.text, why, sizeof(why));
 	}
 	if (s.interrupted) { /* whatever came of it, it is not to run again */
@@ -366,23 +366,9 @@ static bool ask_place(struct recipe *r, const char *at)
 	return *r->node != '\0';
 }
 
-/* What is not done on another node, unless this one executes nothing. */
-[[noreturn]] static void compile_here(const struct cli *cx, const struct recipe *r)
-{
-	struct err e = {0};
-	bool may = exec_may_here(cx->at, &e) == 0;
-
-	if (*r->why)
-		(void)fprintf(stderr, "godwit cc: %s: %s%s\n", r->node, r->why, may ? "; it is compiled here" : "");
-	if (may)
-		run_here(r);
-	(void)cli_fail(&e);
-	_exit(CLI_SELF);
-}
-
 int verb_cc(struct cli *cx)
 {
-	struct err gatekeeper = {0};
+	struct err e = {};
 	const char *set = getenv("GODWIT_CC");
 	_cleanup_free_ char *copy = strdup(set && *set ? set : "cc");
 	_cleanup_free_ char **argv = copy ? calloc((size_t)cx->argc + strlen(copy) + 2, sizeof(*argv)) : NULL;
@@ -403,13 +389,16 @@ int verb_cc(struct cli *cx)
 	memcpy(argv + n, cx->argv, (size_t)cx->argc * sizeof(*argv));
 	r.file = argv[0];
 	r.no_stdin = recipe_cc_may_leave(argv, &r.rule);
-	r.gatekeeper = exec_may_here(cx->at, &gatekeeper) < 0;
-	if (!r.no_stdin && !r.gatekeeper)
-		run_here(&r);
-	if (!ask_place(&r, cx->at))
-		compile_here(cx, &r);
-	code = run_there(&r, &here);
-	if (code < 0)
-		compile_here(cx, &r);
-	return code;
+	if (exec_may_here(cx->at, &e) < 0) { /* A gatekeeper serves no files, so no compiler could see its headers. */
+		(void)fprintf(stderr,
+			      "godwit cc: %s; `godwit exec %s` compiles on another node, with that node's headers\n",
+			      e.text, argv[0]);
+		return CLI_SELF;
+	}
+	code = r.no_stdin && ask_place(&r, cx->at) ? run_there(&r, &here) : -1;
+	if (code >= 0)
+		return code;
+	if (*r.why)
+		(void)fprintf(stderr, "godwit cc: %s: %s; it is compiled here\n", r.node, r.why);
+	run_here(&r);
 }

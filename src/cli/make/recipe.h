@@ -23,7 +23,6 @@ struct recipe {
 	int failed; /* attempts on other nodes */
 	char why[MAKE_TEXT_MAX]; /* the last of them, for who compiles here then */
 	bool vouched; /* The user accepts the node's own files, if it cannot get ours. */
-	bool gatekeeper; /* This node runs nothing, and serves no files. */
 	bool no_stdin;
 	bool sync; /* godwit make --sync */
 };

@@ -99,7 +99,10 @@ is "which does not send its recipes back" 3 "$(cat a b c | grep -c 'n[23]')"
 printf '#!/bin/sh\nuname -n >linked\nexec cc "$@"\n' >compiler
 chmod 755 compiler
 echo 'int main(void) { return 7; }' >program.c
-says "godwit cc links on another node, too" 0 "" godwit sandbox on -u games n1 env GODWIT_CC=./compiler godwit cc -o program program.c
+says "godwit cc is refused, as no other node could see this one's headers" 125 "godwit exec ./compiler" \
+	godwit sandbox on -u games n1 env GODWIT_CC=./compiler godwit cc -c program.c
+is "and has run no compiler" no "$([ -e linked ] && echo yes || echo no)"
+says "the command that it names works" 0 "" godwit sandbox on -u games n1 godwit exec ./compiler -o program program.c
 has "where it says" n "$(grep 'n[23]' linked)"
 is "and the program is right" 7 "$(./program; echo $?)"
 for node in n2 n3; do on $node godwit node block >/dev/null; done
