@@ -4,6 +4,7 @@
  * Promise: the user's arguments arrive as they are, but for -j. Must not: start the tool.
  */
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/file.h"
@@ -42,6 +43,18 @@ static int take_jobs(char **argv)
 	return most;
 }
 
+/* Tells whether one of make's variables for options has a -j, also among other letters or without the dash. */
+static bool sets_jobs(const char *variable)
+{
+	const char *flags = getenv(variable);
+	_cleanup_free_ char *copy = flags ? strdup(flags) : nullptr;
+
+	for (char *rest = copy, *word; (word = strsep(&rest, " \t"));)
+		if (fnmatch("@(--jobs*|?(-)*([BLRSbdeikmnpqrstvw])j*([0-9]))", word, FNM_EXTMATCH) == 0)
+			return true;
+	return false;
+}
+
 static bool asks_for_pipe(char *const *argv)
 {
 	for (; *argv && strcmp(*argv, "--") != 0; argv++) {
@@ -75,8 +88,9 @@ static void add_words(const char *name, const char *words)
 char **make_tool_argv(struct build *b, const char *tool)
 {
 	static char parallel[16];
-	const char *base = strrchr(tool, '/'), *flags = getenv("MAKEFLAGS");
-	bool is_make = b->is_make = strstr(base ? base + 1 : tool, "make") != NULL, has = flags && strstr(flags, "-j");
+	const char *base = strrchr(tool, '/');
+	bool is_make = b->is_make = strstr(base ? base + 1 : tool, "make") != NULL;
+	bool has = sets_jobs("MAKEFLAGS") || (is_make && sets_jobs("GNUMAKEFLAGS"));
 	char **argv = calloc((size_t)b->cx->argc + 3, sizeof(*argv)), words[400];
 	int most;
 

@@ -137,6 +137,12 @@ printf 'one\ntwo\n' | g godwit make --quiet -j1 -f stdin.mk
 is "or a pipe" "a one/b two/" "$(cat a.out b.out | tr '\n' /)"
 printf 'one\ntwo\n' | g godwit make --quiet --no-stdin -j1 -f stdin.mk 2>/dev/null
 is "or have none" "a /" "$(cat a.out | tr '\n' /)"
+# shellcheck disable=SC2016 # written as it stands
+printf 'all:\n\t@echo $(if $(filter --jobserver-auth%%,$(MAKEFLAGS)),parallel,serial)\n' >how.mk
+is "a build is parallel" parallel "$(g godwit make --quiet -f how.mk 2>&1)"
+for flags in MAKEFLAGS=-j1 MAKEFLAGS=-sj1 MAKEFLAGS=j1 GNUMAKEFLAGS=-j1 GNUMAKEFLAGS=--jobs=1; do
+	is "but not with $flags" serial "$(g env "$flags" godwit make --quiet -f how.mk 2>&1)"
+done
 printf 'all: a b c d\na b c d:\n\t@uname -n; sleep 0.5\n' >piped.mk
 echo | g godwit make --quiet --remote 'uname*' -f piped.mk >"$work/out"
 elsewhere "the recipe that has the pipe keeps no other here" "$work/out"
