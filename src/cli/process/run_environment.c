@@ -80,6 +80,41 @@ static bool runs_parallel_jobs(char *const *argv)
 	       strstr(text, "GNU parallel");
 }
 
+static bool file_sets_jobs(const char *directory, const char *name)
+{
+	static constexpr char OPTION[] = "@(-*([[:alnum:]])[jP]|--jobs|--max?(-)procs)*";
+	_cleanup_free_ char *text = nullptr;
+	char path[PATH_MAX];
+
+	if (!directory || snprintf(path, sizeof(path), "%s/%s", directory, name) >= PATH_MAX ||
+	    file_read_all(path, PARALLEL_MAX, &text, nullptr) < 0)
+		return false;
+	for (char *lines = text, *line; (line = strsep(&lines, "\n"));)
+		for (char *word; (word = strsep(&line, " \t")) && *word != '#';)
+			if (fnmatch(OPTION, word, FNM_EXTMATCH) == 0)
+				return true;
+	return false;
+}
+
+/* Options on GNU parallel's command line would override its variable, its configuration files and its profiles. */
+static bool parallel_has_own_jobs(char *const *argv)
+{
+	const char *home = getenv("HOME"), *shared = getenv("XDG_CONFIG_DIRS");
+	_cleanup_free_ char *directories = shared ? strdup(shared) : nullptr;
+
+	for (char *const *word = argv + 1; *word; word++)
+		if (fnmatch("@(-J|--profile)*", *word, FNM_EXTMATCH) == 0)
+			return true;
+	for (char *rest = directories; rest;)
+		if (file_sets_jobs(strsep(&rest, ":"), "parallel/config"))
+			return true;
+	return getenv("PARALLEL") || file_sets_jobs("/etc", "parallel/config") ||
+	       file_sets_jobs(getenv("PARALLEL_HOME"), "config") ||
+	       file_sets_jobs(getenv("XDG_CONFIG_HOME"), "parallel/config") ||
+	       file_sets_jobs(home, ".config/parallel/config") || file_sets_jobs(home, ".parallel/config") ||
+	       file_sets_jobs(home, ".parallelrc");
+}
+
 /* Inserts options behind the command's name, where the user's own override them. They stay allocated until the exit. */
 static int insert_options(struct cli *cx, const char *options)
 {
@@ -109,7 +144,7 @@ static int widen_parallel(struct cli *cx, struct variables *v, unsigned cpus)
 	variables_change(v, "PARALLEL", "");
 	if (!options)
 		return -ENOMEM;
-	if (!*options || getenv("PARALLEL") || !runs_parallel_jobs(cx->argv))
+	if (!*options || !runs_parallel_jobs(cx->argv) || parallel_has_own_jobs(cx->argv))
 		return 0;
 	text_defuse(options);
 	(void)fprintf(stderr, "godwit: it passes %s to parallel\n", options);
@@ -120,8 +155,11 @@ static int prepare_wide(struct cli *cx, struct variables *v, struct err *e)
 {
 	_cleanup_json_ json_t *count = nproc_ask(cx->at);
 	unsigned cpus = (unsigned)out_num(count, "processors");
+	const char *make_flags = getenv("GNUMAKEFLAGS");
 	char purpose[40];
 
+	if (make_flags && strchr(make_flags, 'j')) /* MAKEFLAGS would override the user's -j. */
+		variables_change(v, "MAKEFLAGS", "");
 	if (!count || widen_parallel(cx, v, cpus) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	(void)snprintf(purpose, sizeof(purpose), "for %u processor%s", cpus, cpus == 1 ? "" : "s");

@@ -44,6 +44,12 @@ wide() { g godwit run --wide "$@" 2>/dev/null; }
 is "GNU parallel gets options, which its jobs do not inherit" "--jobs 2 a|" "$(wide "$work/gnu/parallel" a)"
 is "not as a semaphore" "--id x a|" "$(wide "$work/gnu/parallel" --id x a)"
 is "nor does another program of that name" "a|" "$(wide "$work/other/parallel" a)"
+is "nor one with a profile" "-J slow a|" "$(wide "$work/gnu/parallel" -J slow a)"
+mkdir -p "$work/own/.parallel"
+configured() { printf '%s\n' "$@" >"$work/own/.parallel/config" && g env "HOME=$work/own" godwit run --wide "$work/gnu/parallel" a 2>/dev/null; }
+is "nor one whose configuration has a number of jobs" "a|" "$(configured --tag '-k -j1')"
+is "other options there do not matter" "--jobs 2 a|" "$(configured '--joblog log' '# -j1')"
+is "a -j in GNUMAKEFLAGS stays in force" "" "$(g env GNUMAKEFLAGS=-j1 godwit run --wide printenv MAKEFLAGS 2>/dev/null)"
 is "sem and makefiles see no PARALLEL" "" "$(wide printenv PARALLEL)"
 
 echo "# the administrator's file"
