@@ -92,6 +92,7 @@ shepherds() {
 	kill_shepherd
 	shows away "godwit: perl (process $pid) was lost"
 	wait_for "the log" 20 in_log "$pid" "lost with n2"
+	wait_for "its status" 20 grep -qx 137 "$work/away/code"
 }
 kill_shepherd() { on n1 kill -KILL "$(on n1 awk '/^TracerPid/ { print $2 }' "/proc/$pid/status")"; }
 
