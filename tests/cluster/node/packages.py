@@ -158,6 +158,14 @@ class Rpm:
         shutil.copy(self.package, m.base / 'files')
         m.run('rpm', '--upgrade', '--nodeps', f'/{self.package.name}')
 
+    def fail_to_unpack(self, m: machines.Machine) -> None:
+        """The package is cut off behind its scripts, so rpm fails after %pre has drained the node, and runs no further script."""
+        whole = self.package.read_bytes()
+        (m.base / 'files/half.rpm').write_bytes(whole[:len(whole) // 2])
+        p = m.ask('env', 'GODWIT_UPGRADE_SECONDS=20', 'rpm', '--upgrade', '--nodeps', '--noverify', '/half.rpm', seconds=300)
+        if p.returncode == 0 or 'unpacking of archive failed' not in p.stderr:
+            sys.exit(f'FAIL half a package: {p}')
+
 
 def installed(m: machines.Machine) -> set[str]:
     """Modes, owners and places of all that is there because of Godwit, and which units are started at boot."""
@@ -242,8 +250,9 @@ def main() -> None:
         m1.run('godwit', 'migrate', job.pid, 'm2')
         job.is_on('m2', 'a program that was started on m1 computes on m2')
         refused_upgrade(m2, by['m2'])
-        deb.fail_to_unpack(m1)
-        m1.wait('the program leaves again after an upgrade that failed', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
+        for m in m1, m2:
+            by[m.name].fail_to_unpack(m)
+            m1.wait(f'the program leaves again after an upgrade of {m.name} that failed', lambda: m1.ask('godwit', 'migrate', job.pid, 'm2').returncode == 0)
         for m, what in (m1, 'home'), (m2, 'host'):
             before = daemons(m)
             by[m.name].upgrade(m)
