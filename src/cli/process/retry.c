@@ -111,7 +111,7 @@ static pid_t end_rest(void)
 }
 
 struct attempt {
-	pid_t pid;
+	pid_t pid; /* as the daemon knows it */
 	int status; /* of wait(2) */
 	bool begun; /* the command was executed */
 	pid_t before; /* the try that was lost; 0: this is the first */
@@ -144,22 +144,26 @@ static pid_t fork_attended(int *ret_status, bool addressed, struct inherited *in
 	return r < 0 ? r : pid;
 }
 
-/* One try as a child. -errno with e. */
+/* One try as a child, which sends its pid, and then a byte if it cannot execute the command. -errno with e. */
 static int try_once(struct cli *cx, retry_begin_fn begin, struct attempt *ret, struct err *e)
 {
+	char byte = 0, said[sizeof(pid_t) + 1];
 	int failure[2];
-	char byte = 0;
+	ssize_t n;
 
 	if (pipe2(failure, O_CLOEXEC | O_NONBLOCK) < 0)
 		return err_set(e, -errno, "the command cannot be begun: %s", strerror(errno));
 	ret->pid = fork_attended(&ret->status, true, ret->inherited);
 	if (ret->pid == 0) {
-		int code = begin(cx, ret->before);
+		int code = begin(cx, ret->before, failure[1]);
 
 		(void)!write(failure[1], &byte, 1);
 		_exit(code);
 	}
-	ret->begun = read(failure[0], &byte, 1) != 1;
+	n = read(failure[0], said, sizeof(said));
+	ret->begun = n < 0 || n % sizeof(pid_t) == 0;
+	if (n >= (ssize_t)sizeof(pid_t))
+		memcpy(&ret->pid, said, sizeof(pid_t));
 	(void)close(failure[0]);
 	(void)close(failure[1]);
 	return ret->pid < 0 ? err_set(e, ret->pid, "the command cannot be begun: %s", strerror(-ret->pid)) : 0;

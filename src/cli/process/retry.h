@@ -11,8 +11,9 @@
 
 struct cli;
 
-/* Becomes the command, or returns an exit code. lost: the pid of the try before this one; 0: this is the first. */
-typedef int (*retry_begin_fn)(struct cli *cx, pid_t lost);
+/* Becomes the command, or returns an exit code. lost: the pid of the try before this one; 0: this is the first.
+ * It writes the pid by which the daemon knows it to pid_fd, since that differs in a pid namespace. */
+typedef int (*retry_begin_fn)(struct cli *cx, pid_t lost, int pid_fd);
 
 /* Returns the exit code of the last try, or ends by its signal. again may be 0, for --report, which is of that try. */
 int retry_until_done(struct cli *cx, unsigned again, retry_begin_fn begin);

@@ -99,7 +99,7 @@ static void take_mark(const json_t *reply)
 }
 
 /* Becomes the command. Returns only when that fails, with the exit code. */
-static int begin(struct cli *cx, pid_t lost)
+static int begin(struct cli *cx, pid_t lost, int pid_fd)
 {
 	_cleanup_json_ json_t *reply = NULL, *params = NULL;
 	uint64_t patience = 0;
@@ -126,6 +126,8 @@ static int begin(struct cli *cx, pid_t lost)
 		(void)fprintf(stderr, "godwit: %s; the program runs here and stays here\n", e.text);
 	else if (json_object_get(reply, "warning"))
 		warn(reply);
+	if (r == 0 && pid_fd >= 0)
+		(void)!write(pid_fd, &(pid_t){(pid_t)out_num(reply, "pid")}, sizeof(pid_t));
 	take_mark(reply);
 	return cli_exec(cx->argv);
 }
@@ -141,5 +143,5 @@ int verb_run(struct cli *cx)
 		(void)cli_fail(&e);
 		return CLI_SELF;
 	}
-	return again >= 1 || cli_given(cx, "report") ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0);
+	return again >= 1 || cli_given(cx, "report") ? retry_until_done(cx, (unsigned)again, begin) : begin(cx, 0, -1);
 }

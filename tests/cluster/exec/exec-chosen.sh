@@ -78,6 +78,8 @@ echo covered >"$work/version"
 on n3 mount --bind "$work/version" /proc/version
 is "what covers a part of /proc stays there" covered "$(on -u man n1 godwit exec --from n3 cat /proc/version 2>&1)"
 
+says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
+
 echo "# watches"
 cat >watches <<'END'
 import ctypes, errno
