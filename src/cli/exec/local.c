@@ -70,12 +70,28 @@ static int check_word(const char *word, bool may_be_program, struct err *e)
 	return what ? err_set(e, -EXDEV, "%.200s is %s of this node, which another one cannot use", word, what) : 0;
 }
 
+/* The command's pid namespace would hide the other processes, and so a pid file would lock nothing. */
+static int check_for_process_search(const char *text, struct err *e)
+{
+	static const char *const searches[] = {"kill -0", "kill -s 0", "os.kill(", "pid_exists(", "ps -p",
+					       "pgrep ",  "pidof ",    "pkill ",   "killall "};
+
+	for (size_t i = 0; i < ARRAY_SIZE(searches); i++)
+		if (strstr(text, searches[i]))
+			return err_set(e, -EXDEV,
+				       "it looks for processes of this node (%s), which another one cannot see",
+				       searches[i]);
+	return 0;
+}
+
 /* Checks the parts of a shell's command line, of a script, or of an option such as if=FILE. */
 static int check_text(const char *text, struct err *e)
 {
 	char word[PATH_MAX];
 	bool starts_command = true;
 
+	if (check_for_process_search(text, e) < 0)
+		return e->code;
 	while (*text) {
 		size_t n = strcspn(text, SEPARATORS), gap = strspn(text + n, SEPARATORS);
 

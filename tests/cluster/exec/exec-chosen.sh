@@ -78,6 +78,7 @@ echo covered >"$work/version"
 on n3 mount --bind "$work/version" /proc/version
 is "what covers a part of /proc stays there" covered "$(on -u man n1 godwit exec --from n3 cat /proc/version 2>&1)"
 
+says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
 says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
 
 echo "# watches"
