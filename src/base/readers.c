@@ -18,6 +18,7 @@
 
 #include "file.h"
 #include "sock_diag.h"
+#include "unfinished.h"
 
 constexpr int PIPES_OF_SERVER = 2; /* A process that has opened so many further pipes for reading serves others. */
 constexpr int SHELL_FD_LEAST = 10; /* Lower numbers are left to scripts. */
@@ -149,6 +150,17 @@ static bool is_interactive_shell(const struct proc_stat *st)
 	       has_signal_in(st->pid, "SigIgn", SIGQUIT);
 }
 
+/* An interpreter without arguments that catches SIGINT and has the terminal is at its prompt. */
+static bool is_at_prompt(const struct proc_stat *st)
+{
+	char path[40], line[256];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", st->pid);
+	n = st->tty_nr && st->pgrp == st->pid ? file_read_small(path, line, sizeof(line)) : 0;
+	return n > 0 && (size_t)n == strlen(line) + 1 && has_signal_in(st->pid, "SigCgt", SIGINT);
+}
+
 static bool to_parent(struct proc_stat *st)
 {
 	return st->ppid > 0 && proc_read_stat(st->ppid, st) == 0;
@@ -222,8 +234,10 @@ static bool is_serving_socket(const struct process *p, const struct open_file *f
 	return sock_diag_unix_peer(f->ino, &peer) < 0 || !find_file(p, dev, peer, O_RDONLY);
 }
 
-/* A server has such a socket, the master side of a terminal, or several further pipes of its own. */
-static bool serves_others(const struct process *p, const struct open_file *input, const struct process *writer)
+/* A server has such a socket, or the master side of a terminal. A pool counts as one: it has several further pipes of
+ * its own, and does not hear from its workers by their standard output. */
+static bool serves_others(const struct process *p, const struct open_file *input, const struct process *writer,
+			  const struct output *o)
 {
 	int pipes = 0;
 
@@ -236,9 +250,9 @@ static bool serves_others(const struct process *p, const struct open_file *input
 
 		if (is_master || (S_ISSOCK(x.stx_mode) && is_serving_socket(p, f, device_of(x), writer)))
 			return true;
-		pipes += reads_pipe && is_own(p, f) && !find_file(writer, device_of(x), f->ino, O_RDONLY);
+		pipes += reads_pipe && is_own(p, f);
 	}
-	return pipes >= PIPES_OF_SERVER;
+	return pipes >= PIPES_OF_SERVER && o->file.fd > STDERR_FILENO;
 }
 
 static bool is_standard_error(const struct process *writer, const struct output *o)
@@ -281,7 +295,7 @@ static bool must_fail(const struct process *p, const struct open_file *input, co
 		return true;
 	if (above && keeps_log(p, input, writer, o))
 		return false;
-	return !serves_others(p, input, writer) && !is_left_from_fork(p, input, o);
+	return !serves_others(p, input, writer, o) && !is_left_from_fork(p, input, o);
 }
 
 /* ---- the outputs of a victim ----------------------------------------------------------------------------------- */
@@ -367,7 +381,8 @@ static void judge_reader(struct victims *all, pid_t pid, const struct process *w
 			continue;
 		if (!must_fail(&p, input, writer, o))
 			continue;
-		if (is_interactive_shell(&p.st)) /* The shell drops its command line, as after Ctrl-C. */
+		/* A prompt drops its command line, as after Ctrl-C. */
+		if (is_interactive_shell(&p.st) || (is_ancestor(pid, writer->st) && is_at_prompt(&p.st)))
 			(void)kill(pid, SIGINT);
 		else
 			APPEND(all->pids, all->n, &pid);
@@ -453,8 +468,10 @@ size_t readers_kill_with(const pid_t *lost, size_t n)
 			(void)sigqueue(supervisor, LOSS_SIGNAL, (union sigval){});
 		APPEND(all.pids, all.n, &lost[i]);
 	}
-	for (size_t i = 0; i < all.n; i++)
+	for (size_t i = 0; i < all.n; i++) {
 		add_readers(&all, all.pids[i]);
+		unfinished_note(readers_find_supervisor(all.pids[i]), all.pids[i]);
+	}
 	/* A reader dies before its writer, so it never sees the end of its input. */
 	for (size_t i = all.n; i-- > n;)
 		(void)kill(all.pids[i], SIGKILL);

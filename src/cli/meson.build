@@ -9,7 +9,7 @@ cli_sources = files(
     'make/recipe_held.c', 'make/recipes.c', 'make/report.c', 'make/stays.c', 'make/tool.c',
   'process/adopt.c', 'process/attend.c', 'process/auto.c', 'process/checkpoint.c', 'process/cut_output.c', 'process/inherited.c', 'process/log.c',
     'process/metrics.c', 'process/migrate.c', 'process/mpi_settings.c', 'process/nodes.c', 'process/nproc.c', 'process/pin.c', 'process/ps.c', 'process/report.c',
-    'process/retry.c', 'process/run.c', 'process/run_environment.c', 'process/run_mpi.c', 'process/run_turn.c', 'process/status.c', 'process/trace.c',
+    'process/own_files.c', 'process/retry.c', 'process/run.c', 'process/run_environment.c', 'process/run_mpi.c', 'process/run_turn.c', 'process/status.c', 'process/trace.c',
     'process/variables.c', 'process/where.c', 'process/why.c', 'process/writers.c',
   'sandbox/down.c', 'sandbox/fault.c', 'sandbox/init.c', 'sandbox/on.c', 'sandbox/status.c', 'sandbox/up.c',
   'top/draw.c', 'top/gauges.c', 'top/hour.c', 'top/keys.c', 'top/nodes.c', 'top/orders.c', 'top/pen.c', 'top/plain.c', 'top/print.c',

@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -472,7 +473,12 @@ static void at_the_limit(void)
 static void begin(void)
 {
 	static char page[PAGE];
+	const sa_family_t any_name = AF_UNIX;
+	int listener = socket(AF_UNIX, SOCK_STREAM, 0);
 
+	/* A server is not killed for reading the pipe of a child that is lost. */
+	if (bind(listener, (const struct sockaddr *)&any_name, sizeof(any_name)) < 0 || listen(listener, 1) < 0)
+		_exit(2);
 	null = open("/dev/null", O_WRONLY);
 	file = open("pages", O_RDWR | O_CREAT | O_TRUNC, 0600);
 	for (page[0] = 0; page[0] < PAGES; page[0]++) {

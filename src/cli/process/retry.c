@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/readers.h"
+#include "base/unfinished.h"
 #include "exec/broker.h"
 #include "attend.h"
 #include "cli/core/cli.h"
@@ -22,6 +23,7 @@
 #include "cut_output.h"
 #include "inherited.h"
 #include "cli/core/out.h"
+#include "own_files.h"
 #include "report.h"
 
 #define WORD_NS (3 * NSEC_PER_SEC) /* from the end of the command until the daemon has said how it came */
@@ -100,8 +102,10 @@ static pid_t end_rest(void)
 		while ((pid = proc_next_child(children))) {
 			if (exec_is_broker(pid))
 				continue;
-			if (waitpid(pid, NULL, WNOHANG | __WALL) == 0)
+			if (waitpid(pid, NULL, WNOHANG | __WALL) == 0) {
+				unfinished_note(getpid(), pid);
 				(void)kill(pid, SIGKILL);
+			}
 			last = pid;
 		}
 		if (!last || clock_mono_ns() > deadline)
@@ -191,6 +195,8 @@ static int undo_try(struct attempt *t, struct err *e)
 		return err_set(e, -EINTR, "a signal has told it to end");
 	if (stays)
 		return err_set(e, -EBUSY, "its process %d cannot be ended", stays);
+	if (own_files_allow_retry(e) < 0)
+		return e->code;
 	if (t->inherited)
 		return inherited_put_back(t->inherited, e);
 	*e = t->unnoted;
@@ -241,6 +247,8 @@ static int finish(const struct attempt *last, bool was_lost)
 {
 	bool is_complete = cut_output_has_come_again();
 
+	if (last->status == 0 && !was_lost && !own_files_are_finished())
+		is_complete = false;
 	if (was_lost)
 		fail_own_readers();
 	if (last->status == 0 && (was_lost || !is_complete))
@@ -261,6 +269,8 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 	struct err e = {0};
 	pid_t before = 0;
 
+	if (again && !cli_given(cx, "repeat-output"))
+		own_files_watch();
 	(void)prctl(PR_SET_CHILD_SUBREAPER, again > 0);
 	(void)sigaction(LOSS_SIGNAL, &(struct sigaction){.sa_sigaction = on_loss, .sa_flags = SA_SIGINFO | SA_RESTART},
 			NULL);

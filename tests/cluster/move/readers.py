@@ -46,6 +46,7 @@ FAIL = scripts('bash') | scripts('dash') | {
     'both streams': python(CAPTURE % 'stderr=subprocess.PIPE'),
     'both streams in one pipe': python(CAPTURE % 'stderr=subprocess.STDOUT'),
     'a new session': python(CAPTURE % 'start_new_session=True'),
+    'further pipes': python(f'pipes = os.pipe(), os.pipe(); {POPEN}'),
     'an event loop': python(f'loop = asyncio.new_event_loop(); {POPEN}'),
     'a socket for the log': python(f'log = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); {POPEN}'),
 }
@@ -56,7 +57,8 @@ SURVIVE = {
     'a connection, like sshd': python(f'with socket.create_server(("127.0.0.1", 0)) as s:\n'
                                       f' c = socket.create_connection(s.getsockname()); a = s.accept()\n{POPEN}'),
     'a terminal': python(f'ends = os.openpty(); {POPEN}'),
-    'further pipes': python(f'pipes = os.pipe(), os.pipe(); {POPEN}'),
+    'a pool': python(f'pipes = os.pipe(), os.pipe(); r, w = os.pipe()\n'
+                     f'p = subprocess.Popen("{WRITER}", pass_fds=[w], stdout=subprocess.DEVNULL); os.close(w); p.wait()'),
     'a log, like cron': python(CAPTURE % 'stderr=subprocess.STDOUT, start_new_session=True'),
     'a forked worker, like cron': python(f'if os.fork(): os._exit(os.wait()[1] != 0)\n{CAPTURE % "start_new_session=True"}'),
     'ninja': ['sh', '-c', f'printf "rule r\\n command = exec {WRITER}\\nbuild a: r\\n" >build.ninja; ninja >/dev/null; test $? != 137'],
@@ -69,7 +71,7 @@ def status(argv):
         return p.wait(DEADLINE)
 
 
-def at_prompt(shell, line):
+def at_prompt(shell, line, prompt=b'ready> ', second=b'echo ali""ve'):
     """Types a line and then a second one, which the shell must live to run. Returns what the terminal has shown."""
     pid, master = pty.fork()
     if pid == 0:
@@ -82,10 +84,10 @@ def at_prompt(shell, line):
             shown += os.read(master, 4096)
         return shown
 
-    read_until(b'ready> ')
+    read_until(prompt)
     os.write(master, f'{line}\n'.encode())
-    shown = read_until(b'ready> ')
-    os.write(master, b'echo ali""ve\n')
+    shown = read_until(prompt)
+    os.write(master, second + b'\n')
     shown += read_until(b'alive')
     os.kill(pid, signal.SIGKILL)
     os.waitpid(pid, 0)
@@ -104,6 +106,8 @@ def run(argv):
             lines.append(f'while read -r; do :; done < <({WRITER} $$); echo go""es on')
         if shutil.which(shell[0]):
             wrong += [f'{shell[0]}: {line}' for line in lines if b'goes on' in at_prompt(shell, line)]
+    if b'goes on' in at_prompt([sys.executable], f'import os; {POPEN}; print("go" "es on")', b'>>> ', b'print("ali" "ve")'):
+        wrong.append("Python's prompt")
     assert not wrong, '\n'.join(wrong)
 
 

@@ -41,6 +41,10 @@ with appends 'REPEAT=1 job "echo one" "echo two" >>in'
 with fifth 'REPEAT=1 job "echo one >&5" "echo two >&5" 5>>in'
 with silent 'job "echo godwit: of another job; echo Killed" "echo two" >>in'
 with both 'job "read -r; echo 7 >&0" cat <>in >got'
+with opened 'job "exec >>in; echo one" "echo two >>in"'
+with reopened 'REPEAT=1 job "exec >>in; echo one" "echo two >>in"'
+with skipped 'job "exec >got; echo one" "test -e got"'
+with rewritten 'job "exec >got; echo one" "echo two >got"'
 with visitor 'job "echo one" "echo two" >got'
 with sibling '{ job "echo one" "echo two" & until [ -e own ]; do :; done; /bin/echo other; : >written; wait $!; } >got'
 # The job's user cannot see what root's process writes through the same descriptor.
@@ -107,6 +111,12 @@ left pipe 137 got ""
 told pipe "a second try would get only the rest"
 wait_quietly 120 test -s "$work/unread/status"
 grep -q "may have been read" "$work/unread/err" || left unread 0 got "1 2 3" # an older kernel does not tell
+left opened 137 in "1 2 3 one"
+told opened "it was appending to"
+left reopened 0 in "1 2 3 one two"
+left skipped 74 got "one"
+told skipped "no later try has touched it"
+left rewritten 0 got "two"
 left socket 247 got ""
 told socket "will not begin again if it is lost"
 told socket "(a socket) may have been read from"
