@@ -97,7 +97,7 @@ _/etc/godwit/godwit.conf_
 	The configuration, see *godwit.conf*(5).
 
 _/var/lib/godwit_
-	Keys, known nodes, settings that survive a restart, the _history_, and the loads of the last day (_day.json_). It belongs to the
+	Keys, known nodes, settings that survive a restart, the _history_, the loads of the last day (_day.json_), and what is known of programs (_programs.json_). It belongs to the
 	daemon's user, with mode 0700, and the private keys in it to root.
 
 _/run/godwit_

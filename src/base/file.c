@@ -189,6 +189,7 @@ static int read_stat(const char *path, pid_t pid, struct proc_stat *ret)
 	ret->tty_nr = (int)f[7];
 	ret->tpgid = (pid_t)f[8];
 	ret->flags = (unsigned)f[9];
+	ret->minflt = f[10];
 	ret->majflt = f[12];
 	ret->children_time = f[16] + f[17];
 	ret->utime = f[14];

@@ -44,7 +44,7 @@ struct proc_stat {
 	uint64_t children_time; /* user and system time of those that it has waited for */
 	uint64_t vsize;
 	int64_t rss_pages, num_threads, nice;
-	uint64_t majflt;
+	uint64_t minflt, majflt;
 	unsigned rt_priority, policy, flags;
 	uint64_t start_code, end_code, start_stack, start_data, end_data, start_brk;
 	uint64_t arg_start, arg_end, env_start, env_end;

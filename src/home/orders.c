@@ -513,6 +513,7 @@ static const struct order {
     {WIRE_HELPER_GIVE_UP, give_up_host},
     {WIRE_HELPER_CHECKPOINTS, checkpoints_configure},
     {WIRE_HELPER_CHECKPOINT, checkpoint_wanted},
+    {WIRE_HELPER_CHECKPOINT_TURN, checkpoint_turn},
     {WIRE_HELPER_KEEPER, spill_order_keeper},
 };
 

@@ -66,6 +66,7 @@ void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 		s->wish->reason = reason;
 		s->wish->nr = 0;
 	}
+	s->wish->room.may_return = true;
 	loop_remove(s->retry->timer);
 	s->retry->timer = NULL;
 }

@@ -20,7 +20,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "node/cluster/absent.h"
-#include "node/move/vacancies.h"
 #include "node/process/accounts.h"
 #include "node/cluster/address.h"
 #include "base/fault.h"
@@ -38,11 +37,8 @@
 #include "node/host/drain.h"
 #include "node/host/evict.h"
 #include "node/host/exec.h"
-#include "node/balance/exchange.h"
 #include "node/host/guest_memory.h"
-#include "node/move/freezing.h"
 #include "node/move/helpers.h"
-#include "node/move/spilling.h"
 #include "node/move/stopped.h"
 #include "node/move/homecoming.h"
 #include "node/api/interface.h"
@@ -60,6 +56,8 @@
 #include "node/host/offers.h"
 #include "node/cluster/peer_calls.h"
 #include "node/cluster/peers.h"
+#include "node/balance/orders.h"
+#include "node/balance/programs.h"
 #include "node/balance/start_queue.h"
 #include "node/balance/policy.h"
 #include "node/process/processes.h"
@@ -172,6 +170,8 @@ static void on_second(void *arg)
 	families_step(n);
 	automatic_second(n);
 	start_queue_second(n);
+	orders_second(n);
+	programs_second(n);
 	accounts_second(n);
 	lifecycle_second(n);
 	day_second(n);
@@ -181,11 +181,8 @@ static void on_second(void *arg)
 	direct_second(n);
 	drain_second(n);
 	homecoming_second(n);
-	freezing_second(n);
-	spilling_second(n);
 	job_limits_second(n);
 	policy_second(n, dt);
-	exchange_second(n);
 	guest_memory_second(n);
 	peers_step(n);
 	absent_second(n);
@@ -304,12 +301,10 @@ static int enter_filter(struct err *e)
 static bool make_parts(struct node *n)
 {
 	bool made = (n->departure = departure_new()) && (n->evictions = evictions_new()) &&
-		    (n->exec = calloc(1, sizeof(*n->exec))) && (n->habits = calloc(1, sizeof(*n->habits))) &&
-		    (n->launcher = launcher_new()) && (n->metrics = calloc(1, sizeof(*n->metrics))) &&
-		    (n->roster = roster_new()) && (n->owner = owner_new()) && (n->processes = processes_new()) &&
-		    (n->relink = relink_new()) && (n->room = calloc(1, sizeof(*n->room))) &&
-		    (n->choices = automatic_new()) && (n->claims = calloc(1, sizeof(*n->claims))) &&
-		    (n->queue = start_queue_new()) && (n->vacancies = vacancies_new()) &&
+		    (n->exec = calloc(1, sizeof(*n->exec))) && (n->launcher = launcher_new()) &&
+		    (n->metrics = calloc(1, sizeof(*n->metrics))) && (n->roster = roster_new()) &&
+		    (n->owner = owner_new()) && (n->processes = processes_new()) && (n->relink = relink_new()) &&
+		    (n->room = calloc(1, sizeof(*n->room))) && (n->choices = automatic_new()) &&
 		    (n->suspend = suspend_new()) && (n->trial = calloc(1, sizeof(*n->trial)));
 
 	if (made)
@@ -450,8 +445,8 @@ static void stop_daemon(struct node *n)
 	guest_memory_close(n);
 	helpers_close(n);
 	families_free(n);
+	programs_save(n);
 	automatic_free(n);
-	vacancies_free(n);
 	lifecycle_close(n);
 	accounts_free(n);
 	day_close(n);

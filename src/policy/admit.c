@@ -31,6 +31,15 @@ uint64_t admit_promised(const struct policy *p)
 	return sum;
 }
 
+uint64_t admit_expected_milli(const struct policy *p)
+{
+	uint64_t sum = 0;
+
+	for (const struct in *i = p->in; i < p->in + IN_MAX; i++)
+		sum += i->used ? i->demand_milli : 0;
+	return sum;
+}
+
 uint64_t admit_arrived(const struct policy *p)
 {
 	uint64_t sum = 0;
@@ -45,8 +54,11 @@ uint64_t admit_arrived(const struct policy *p)
 /* Bytes beyond the reserve and what was promised. A process that has just come home may be in no sample yet. */
 int64_t admit_room(const struct policy *p, bool returning)
 {
-	return (int64_t)p->mem_now - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent) -
-	       (int64_t)admit_promised(p) - (returning ? (int64_t)admit_arrived(p) : 0);
+	uint64_t free = p->plan.memory.total ? MIN(p->mem_now, p->plan.memory.free) : p->mem_now;
+
+	return (int64_t)free - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent) -
+	       (int64_t)(admit_promised(p) + p->plan.granted_bytes + p->plan.reserved_bytes) -
+	       (returning ? (int64_t)admit_arrived(p) : 0);
 }
 
 /* Would the guest be better off where it is? A free CPU here is always good. Otherwise several nodes may have chosen
@@ -73,7 +85,9 @@ uint32_t policy_offer_load(const struct policy *p)
 
 static enum policy_why offer_check(struct policy *p, const struct policy_offer *o, int64_t *value, int64_t *threshold)
 {
-	int64_t room = admit_room(p, o->returning);
+	const struct grant *g = o->job ? grant_find(p, o->home, o->job) : nullptr;
+	int64_t room = admit_room(p, o->returning) + (g ? (int64_t)g->bytes : 0);
+	bool has_processors = g && g->cpus_milli;
 
 	*value = *threshold = 0;
 	if (!o->features_ok)
@@ -90,7 +104,7 @@ static enum policy_why offer_check(struct policy *p, const struct policy_offer *
 	*threshold = (int64_t)(o->bytes >> 20);
 	if (room < (int64_t)o->bytes)
 		return POLICY_WHY_NODE_MEMORY;
-	if (o->automatic && !o->returning && crowded(p, o, value, threshold))
+	if (o->automatic && !o->returning && !has_processors && crowded(p, o, value, threshold))
 		return POLICY_WHY_CROWDED;
 	return POLICY_WHY_NONE;
 }
@@ -101,7 +115,7 @@ int admit_offer(struct policy *p, const struct policy_offer *offer, struct polic
 	struct policy_action *a;
 	struct in *in;
 
-	if (!text_ok(o.from, sizeof(o.from)) || in_find(p, o.mig, true))
+	if (!text_ok(o.from, sizeof(o.from)) || !text_ok(o.home, sizeof(o.home)) || in_find(p, o.mig, true))
 		return -EINVAL;
 	if (o.bytes > BYTES_MAX)
 		o.bytes = BYTES_MAX;

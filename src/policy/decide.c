@@ -21,10 +21,13 @@ static bool order(struct policy *p, struct proc *pr, uint32_t slot, bool home, e
 		  const struct verdict *v, struct policy_actions *ret)
 {
 	const char *to = home ? pr->last.id.home : p->node[slot].name;
+	struct task *t = pr->home_hash ? nullptr : task_find(p, pr->last.id.pid);
 	struct policy_action *a;
 
-	if (ret->n == POLICY_ACTIONS_MAX || move_order(p, &pr->last.id, slot) < 0)
+	if (ret->n == POLICY_ACTIONS_MAX || (t && t->order) || move_order(p, &pr->last.id, slot) < 0)
 		return false;
+	if (t)
+		task_note_order(p, t, slot, motive);
 	a = action_add(ret, POLICY_DO_MOVE);
 	a->move.id = pr->last.id;
 	memcpy(a->move.to, to, strlen(to) + 1);
@@ -113,7 +116,7 @@ static void keep_some(struct policy *p)
 }
 
 /* What a move of the process to the slot would bring, or to its home, which is the other choice of a guest. */
-static void judge_both(struct policy *p, const struct here *here, const struct proc *pr, uint32_t slot, bool relaxed,
+static void judge_both(struct policy *p, const struct here *here, const struct proc *pr, uint32_t slot,
 		       uint32_t *ret_slot, struct verdict *ret)
 {
 	uint32_t home = proc_home_slot(p, pr);
@@ -125,10 +128,7 @@ static void judge_both(struct policy *p, const struct here *here, const struct p
 		judge(p, here, pr, &p->hot[slot], slot == home, ret);
 	if (home == NONE || home == slot)
 		return;
-	if (relaxed)
-		judge_return(p, here, pr, &p->hot[home], &vh);
-	else
-		judge(p, here, pr, &p->hot[home], true, &vh);
+	judge(p, here, pr, &p->hot[home], true, &vh);
 	if (vh.why != POLICY_WHY_NONE ||
 	    (ret->why == POLICY_WHY_NONE && vh.slow_there * 100 > ret->slow_there * (100 + p->par.home_percent)))
 		return;
@@ -139,8 +139,8 @@ static void judge_both(struct policy *p, const struct here *here, const struct p
 /* The process of movable[] that gains most by going to the slot (NONE: home only), where for guests of another home
  * that home is the other choice. *ret_slot is where it should go. NULL: none gains. Of equals the first. The one that
  * could gain most is judged first, since then hardly another one needs to be. */
-static struct proc *best_process(struct policy *p, const struct here *here, uint32_t slot, bool relaxed,
-				 uint32_t *ret_slot, struct verdict *ret)
+static struct proc *best_process(struct policy *p, const struct here *here, uint32_t slot, uint32_t *ret_slot,
+				 struct verdict *ret)
 {
 	uint32_t i, k, to, likely = 0, at = 0;
 	int64_t most = INT64_MIN, could;
@@ -161,7 +161,7 @@ static struct proc *best_process(struct policy *p, const struct here *here, uint
 		pr = &p->proc[p->movable[i]];
 		if (best && judge_most(p, here, pr) < ret->score)
 			continue;
-		judge_both(p, here, pr, slot, relaxed, &to, &v);
+		judge_both(p, here, pr, slot, &to, &v);
 		if (v.why != POLICY_WHY_NONE || (best && (v.score < ret->score || (v.score == ret->score && i > at))))
 			continue;
 		best = pr;
@@ -174,28 +174,25 @@ static struct proc *best_process(struct policy *p, const struct here *here, uint
 
 static bool balance_one(struct policy *p, const struct here *here, struct policy_actions *ret)
 {
-	bool relaxed = here->raw < load_threshold(p, p->self.cpus_milli);
-	uint64_t least, limit = 0, margin = (uint64_t)here->one * p->par.hysteresis_percent / 100;
+	uint64_t least, limit, margin = (uint64_t)here->one * p->par.hysteresis_percent / 100;
 	struct verdict v = {0};
 	struct proc *pr;
 	uint32_t to = NONE;
 	unsigned tries;
 
-	if (relaxed && !p->self.guests)
+	if (here->raw < load_threshold(p, p->self.cpus_milli))
 		return false;
-	least = collect(p, 0, 0, relaxed);
+	least = collect(p, 0, 0, false);
 	if (!p->n_movable)
 		return false;
 	keep_some(p);
-	if (!relaxed) {
-		limit = p->par.algorithm ? NONE : here->load > margin ? here->load - margin : 0;
-		survey_for(p, least, p->movable, p->n_movable);
-	}
+	limit = p->par.algorithm ? NONE : here->load > margin ? here->load - margin : 0;
+	survey_for(p, least, p->movable, p->n_movable);
 	/* the node of the least cost is that for nearly all processes */
 	for (tries = p->par.algorithm ? TRIES - 1 : 0; tries < TRIES; tries++) {
-		uint32_t slot = relaxed ? NONE : choose(p, limit);
+		uint32_t slot = choose(p, limit);
 
-		pr = best_process(p, here, slot, relaxed, &to, &v);
+		pr = best_process(p, here, slot, &to, &v);
 		if (pr) {
 			bool home = pr->home_hash && to == proc_home_slot(p, pr);
 
@@ -394,7 +391,7 @@ uint32_t best_for_node(struct policy *p, const struct here *here, uint32_t slot,
 	struct proc *pr;
 
 	(void)collect(p, 0, 0, false);
-	pr = best_process(p, here, slot, false, &to, ret);
+	pr = best_process(p, here, slot, &to, ret);
 	return pr ? (uint32_t)(pr - p->proc) : NONE;
 }
 
@@ -429,58 +426,42 @@ static uint32_t placement_offer(struct policy *p, uint32_t slot, uint64_t most)
 	return most < POLICY_LOAD_MAX ? (uint32_t)most : POLICY_LOAD_MAX;
 }
 
-/* Is it worth the way to that node for a program that finds so many others here? */
-static bool begin_pays(const struct policy *p, const struct policy_event *ev, uint64_t others, const struct hot *h)
+/* Reference: MOSIX's choice of the best node with reservations: random among the least loaded, and what was chosen
+ * lately counts as a whole process. A host must be better than this node by more than a tie, as the way is not free. */
+uint32_t place_choose(struct policy *p, const struct placement *ask, uint32_t *ret_offer_milli)
 {
-	uint64_t here = policy_slowdown(others + 1000, p->self.cpus_milli, p->self.speed), there = slow_there(h, 1000);
+	uint64_t stable = policy_load(ask->others_milli, p->self.cpus_milli, p->self.speed) +
+			  (uint64_t)p->own_one * p->par.stable_percent / 100;
+	uint64_t own = stable, bytes = MIN(ask->bytes, BYTES_MAX);
+	uint32_t slot;
 
-	if (load_leaves_room(p, others) && there * (100 + ALONE_GAIN_PERCENT) > here * 100)
-		return false;
-	/* What it computes there is gained twice: by itself, and by those that it leaves behind. */
-	return !ev->place.work_us ||
-	       ev->place.work_us > move_cost_us(p, ev->place.rss < BYTES_MAX ? ev->place.rss : BYTES_MAX, h) / 2;
+	survey(p, bytes);
+	for (struct look *l = p->look; ask->shunned && l < p->look + p->n_look; l++)
+		l->cost = ask->shunned & slot_bit(l->slot) ? NONE : l->cost;
+	if (p->par.algorithm)
+		own = economic_cost_new(p, ask->others_milli, bytes);
+	slot = choose(p, ask->may_stay ? own - (p->par.algorithm ? own : p->own_one) * p->par.tie_percent / 100 : NONE);
+	if (slot == NONE && !ask->may_stay)
+		slot = choose_suspect(p, bytes);
+	*ret_offer_milli = slot == NONE ? 0 : placement_offer(p, slot, stable);
+	return slot;
 }
 
-/* Reference: MOSIX's choice of the best node with reservations: random among the least loaded, and what was chosen
- * lately counts as a whole process. */
 void place(struct policy *p, const struct policy_event *ev, struct policy_actions *ret)
 {
 	struct policy_action *a = action_add(ret, POLICY_DO_PLACE);
-	bool begun = ev->type == POLICY_EV_BEGIN;
-	uint64_t token = ev->place.token, bytes = ev->place.bytes;
-	uint64_t others = load_for_new(p, begun ? ev->place.sampled_milli : 0);
-	uint64_t stable = policy_load(others, p->self.cpus_milli, p->self.speed) +
-			  (uint64_t)p->own_one * p->par.stable_percent / 100,
-		 own = stable;
 	int64_t room = (int64_t)p->self.mem_free - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent);
-	bool here_ok = !ev->place.not_here && !(p->self.state & POLICY_LEAVING);
+	struct placement ask = {.others_milli = load_for_new(p), .bytes = MIN(ev->place.bytes, BYTES_MAX)};
 	uint32_t slot;
 
-	if (bytes > BYTES_MAX)
-		bytes = BYTES_MAX;
-	here_ok = here_ok && room >= (int64_t)bytes;
+	ask.may_stay = !ev->place.not_here && !(p->self.state & POLICY_LEAVING) && room >= (int64_t)ask.bytes;
 	load_publish(p);
-	survey(p, bytes);
-	if (p->par.algorithm)
-		own = economic_cost_new(p, bytes);
-	/* a node elsewhere must be better than this one by more than a tie: the way there is not free */
-	slot = choose(p, here_ok ? own - (p->par.algorithm ? own : p->own_one) * p->par.tie_percent / 100 : NONE);
-	if (slot == NONE && !here_ok)
-		slot = choose_suspect(p, bytes);
-	if (slot != NONE && here_ok && begun && !begin_pays(p, ev, others, &p->hot[slot]))
-		slot = NONE;
-	a->place.token = token;
-	a->place.to[0] = 0;
-	a->place.offer_milli = slot == NONE ? 0 : placement_offer(p, slot, stable);
-	if (slot != NONE)
-		memcpy(a->place.to, p->node[slot].name, sizeof(a->place.to));
-	else if (here_ok)
-		memcpy(a->place.to, p->self.name, sizeof(a->place.to));
-	else
+	slot = place_choose(p, &ask, &a->place.offer_milli);
+	a->place.token = ev->place.token;
+	if (slot == NONE && !ask.may_stay)
 		return;
-	if (begun && slot != NONE) /* its sibling, which asks next, is about to have this CPU */
-		p->placed_gone += ev->place.sampled_milli;
-	move_place(p, token, slot);
+	memcpy(a->place.to, slot == NONE ? p->self.name : p->node[slot].name, sizeof(a->place.to));
+	move_place(p, ev->place.token, slot, 0);
 	load_publish(p);
 }
 

@@ -100,9 +100,9 @@ uint64_t economic_cost(const struct policy *p, const struct hot *h, uint64_t byt
 }
 
 /* Of one more process on this node. */
-uint64_t economic_cost_new(const struct policy *p, uint64_t bytes)
+uint64_t economic_cost_new(const struct policy *p, uint64_t others_milli, uint64_t bytes)
 {
-	return price(p, policy_load(load_for_new(p, 0), p->self.cpus_milli, p->self.speed), p->own_one, p->econ_limit) +
+	return price(p, policy_load(others_milli, p->self.cpus_milli, p->self.speed), p->own_one, p->econ_limit) +
 	       price(p, p->self.mem_total - p->self.mem_free, bytes, p->self.mem_total);
 }
 

@@ -28,13 +28,12 @@ bool policy_streams(const struct policy_params *par, uint64_t bytes_per_s)
 }
 
 /* CPU time that others will lose to its helpers, less what they may lose to those of a stand-in. */
-static uint64_t loss_us(const struct policy *p, const struct here *here, const struct hot *host,
-			const struct policy_away *a)
+static uint64_t loss_us(const struct policy *p, const struct here *here, const struct hot *host, const struct task *t)
 {
 	unsigned full = !cpu_free(here->raw, HELPER_MILLI, p->self.cpus_milli) +
 			!cpu_free((uint64_t)host->raw_milli + host->out_milli, HELPER_MILLI, host->cpus_milli);
-	uint64_t burden = burden_milli(&p->par, a->bytes_per_s) * full / 2, least = p->par.min_gain_percent * 10;
-	uint64_t horizon_ms = p->par.horizon_ms, ms = a->expected_us / 1000;
+	uint64_t burden = burden_milli(&p->par, t->stay.stream_bytes) * full / 2, least = p->par.min_gain_percent * 10;
+	uint64_t horizon_ms = p->par.horizon_ms, ms = task_remaining_us(p, t) / 1000;
 
 	if (burden <= 2 * least)
 		return 0;
@@ -42,9 +41,10 @@ static uint64_t loss_us(const struct policy *p, const struct here *here, const s
 }
 
 /* Home hears only what a guest gets, not what it wants. */
-static uint64_t demand_of(const struct hot *host, const struct policy_away *a)
+static uint64_t demand_of(const struct hot *host, const struct task *t)
 {
-	return a->cpu_milli * policy_slowdown(host->raw_milli, host->cpus_milli, POLICY_SPEED_STANDARD) / 1000;
+	return (uint64_t)t->last.cpu_milli * policy_slowdown(host->raw_milli, host->cpus_milli, POLICY_SPEED_STANDARD) /
+	       1000;
 }
 
 static bool may_stand_in(const struct policy *p, const struct proc *pr, uint32_t slot, uint64_t demand)
@@ -72,21 +72,42 @@ static const struct proc *find_stand_in(const struct policy *p, uint32_t slot, u
 	return best;
 }
 
-bool policy_stand_in(const struct policy *p, const struct policy_away *a, struct policy_id *ret)
+static void send_stand_in(struct policy *p, const struct task *t, struct policy_actions *ret)
 {
-	uint32_t slot = node_find(p, a->host);
-	const struct proc *pr;
-	uint64_t loss, back_us;
-	struct here here;
+	const struct hot *host = &p->hot[t->host];
+	struct here here = load_here(p);
+	uint64_t loss = loss_us(p, &here, host, t), back_us = move_cost_us(p, t->last.rss, host);
+	const struct proc *pr = loss > back_us ? find_stand_in(p, t->host, demand_of(host, t), loss - back_us)
+					       : nullptr;
+	struct task *stand_in = pr ? task_find(p, pr->last.id.pid) : nullptr;
 
-	if (slot == NONE || p->self.state & (POLICY_STAY | POLICY_LEAVING) || p->n_moves >= p->par.max_moves ||
-	    a->rss > BYTES_MAX || admit_room(p, true) < (int64_t)a->rss || memory_missing(p, a->rss))
-		return false;
-	here = load_here(p);
-	loss = loss_us(p, &here, &p->hot[slot], a);
-	back_us = move_cost_us(p, a->rss, &p->hot[slot]);
-	pr = loss > back_us ? find_stand_in(p, slot, demand_of(&p->hot[slot], a), loss - back_us) : NULL;
-	if (pr)
-		*ret = pr->last.id;
-	return pr;
+	if (stand_in && task_is_free(p, stand_in) && task_order(p, stand_in, t->host, POLICY_STAND_IN, ret))
+		stand_in->relieves = t->last.pid;
+}
+
+static bool may_come_home(const struct policy *p, const struct task *t)
+{
+	return t->host != NONE && t->stay.is_chosen && !t->last.treat && task_is_free(p, t) &&
+	       admit_room(p, true) >= (int64_t)t->last.rss && !memory_missing(p, t->last.rss);
+}
+
+/* The stand-in goes first, so nothing changes if it cannot. One exchange is under way at a time. */
+void exchange_plan(struct policy *p, struct policy_actions *ret)
+{
+	FOR_EACH_TASK (p, stand_in) {
+		struct task *t = stand_in->relieves ? task_find(p, stand_in->relieves) : nullptr;
+
+		if (stand_in->relieves && !stand_in->order) {
+			stand_in->relieves = 0;
+			if (t && stand_in->host == t->host && may_come_home(p, t))
+				(void)task_order(p, t, NONE, POLICY_STREAMS, ret);
+		}
+		if (t || stand_in->order == POLICY_STREAMS)
+			return;
+	}
+	if (p->self.state & (POLICY_STAY | POLICY_LEAVING) || p->n_moves)
+		return;
+	FOR_EACH_TASK (p, t)
+		if (!p->n_moves && may_come_home(p, t) && policy_streams(&p->par, t->stay.stream_bytes))
+			send_stand_in(p, t, ret);
 }

@@ -6,11 +6,18 @@
 #ifndef GODWIT_POLICY_INTERNAL_H
 #define GODWIT_POLICY_INTERNAL_H
 
+#include <assert.h>
+#include "planner.h"
 #include "policy.h"
+
+#define MIN(a, b) ((a) < (b) ? (a) : (b))
+#define MAX(a, b) ((a) > (b) ? (a) : (b))
 
 #define NONE UINT32_MAX /* no slot */
 #define MS 1000000ULL /* ns */
-#define OUT_MAX 96 /* moves and placements from here that are not yet seen in the target's own entry */
+#define OUT_LEAST 96 /* moves and placements from here that are not yet seen in the target's own entry, */
+#define OUT_MOST 4096 /* or as many as there may be processes, up to this */
+#define LINK_BUSY_US 2000000 /* No move starts while the memory of earlier ones needs this long to follow. */
 #define IN_MAX 128 /* guests that were promised a place or have just come */
 #define PLACE_NS (3000 * MS) /* a placed program works hard after this time: infod-best's reservation */
 #define LULL 4 /* samples: a node that has had less to do for so long does not wait for old peaks to fade */
@@ -28,7 +35,7 @@
 #define FAR_FUTURE (1ULL << 61) /* ns, 73 years: no clock is so wrong */
 #define PLACE_IS_HOME                                                                                \
 	(1ULL << POLICY_WHY_IO_BOUND | 1ULL << POLICY_WHY_CALL_BOUND | 1ULL << POLICY_WHY_STARTING | \
-	 1ULL << POLICY_WHY_RETURNS | 1ULL << POLICY_WHY_LIKE_LOST)
+	 1ULL << POLICY_WHY_LOST | 1ULL << POLICY_WHY_REGRET)
 /* For less, nothing leaves a home that has a CPU for it: loads and speeds are not so exact. */
 #define ALONE_GAIN_PERCENT 50
 #define LOOK_MAX 256 /* nodes compared for one decision; and processes, where that is dear */
@@ -57,15 +64,15 @@ struct hot {
 	uint32_t export_milli, one_milli, raw_milli; /* one: normalised load of one process */
 	uint32_t stable_milli; /* exported load and stable_percent of one process */
 	uint32_t state, cpus_milli, speed;
-	uint8_t n_out; /* records of policy.out[] that name the slot */
-	uint8_t backoff_level;
+	uint16_t n_out : 13; /* records of policy.out[] that name the slot */
+	uint16_t backoff_level : 3;
 	uint16_t link_mib; /* per second, as measured; it counts */
 	uint32_t link_until_s; /* until then */
 } __attribute__((aligned(64)));
 
 static_assert(sizeof(struct pulse) == 16, "four of them are a cache line");
 static_assert(sizeof(struct hot) == 64, "one cache line");
-static_assert(OUT_MAX <= UINT8_MAX, "hot.n_out counts them");
+static_assert(OUT_MOST < 1 << 13, "hot.n_out counts them");
 
 struct cold {
 	uint64_t hash; /* of the name */
@@ -75,10 +82,6 @@ struct cold {
 };
 
 /* What is asked of each process for a decision comes first: one cache line and a half. */
-struct shunned {
-	uint64_t nodes, until; /* by slot_bit() */
-};
-
 struct proc {
 	bool used, pinned, moving;
 	uint8_t times; /* it has left this node lately */
@@ -102,8 +105,9 @@ struct out {
 	struct policy_id id; /* not of OUT_PLACED */
 	uint64_t token; /* of a placement, or the pid of one of ours that has been moved; 0: none */
 	uint32_t slot; /* of the target; NONE: unknown there, or this node itself (OUT_PLACED) */
-	uint32_t demand_milli;
+	uint32_t demand_milli, there_milli; /* The second is what counts at the target. */
 	uint64_t bytes;
+	bool is_launch; /* task_order() has ordered it */
 	uint64_t since_ns; /* start; OUT_DONE: end */
 	uint32_t sampled_milli; /* how much of its demand the last sample has */
 	bool ended; /* then the next one has nothing of it */
@@ -131,11 +135,6 @@ struct past {
 	uint32_t times;
 };
 
-struct table { /* chained hash over slots; the chains run through next[] */
-	uint32_t *bucket, *next;
-	uint32_t mask, free, high, count, max; /* high: slots ever used */
-};
-
 /* A node that a process might go to. */
 struct look {
 	uint32_t slot;
@@ -143,6 +142,8 @@ struct look {
 };
 
 struct policy {
+	void *arena;
+	struct planner plan;
 	struct policy_params par;
 	struct policy_limits lim;
 	struct policy_node self;
@@ -163,7 +164,7 @@ struct policy {
 	unsigned n_hints;
 	uint64_t local_q, export_q; /* runnable milli * SCALE */
 	uint64_t raw_last; /* runnable milli of the last sample; never below the local view */
-	uint64_t placed_gone; /* of it, what was placed and has left or ended since */
+	uint64_t gone_milli; /* of it, the tasks that have ended since */
 	struct recent {
 		uint64_t q, left_q; /* like the two views: all of it, and what has moved away since */
 	} recent[LULL]; /* the last samples */
@@ -193,7 +194,8 @@ struct policy {
 	uint32_t n_look;
 	uint64_t survey_bytes; /* memory that it is about */
 	uint32_t *movable, n_movable; /* scratch */
-	struct out out[OUT_MAX];
+	struct out *out;
+	uint32_t out_max, out_high; /* The records from the second on are free. */
 	uint64_t econ_log2; /* of the number of nodes, Q32 */
 	uint32_t econ_limit; /* load that stands for all there is, normalised milli */
 	struct past past[PAST_MAX];
@@ -224,7 +226,7 @@ uint64_t policy_log2(uint32_t n);
 /* economic.c; costs in Q20 */
 void economic_prepare(struct policy *p, uint32_t first); /* of alive[], whose costs will be asked for */
 uint64_t economic_cost(const struct policy *p, const struct hot *h, uint64_t bytes, uint64_t demand_milli);
-uint64_t economic_cost_new(const struct policy *p, uint64_t bytes);
+uint64_t economic_cost_new(const struct policy *p, uint64_t others_milli, uint64_t bytes);
 bool economic_gains(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		    bool to_home, struct verdict *ret); /* fills value, threshold and score */
 
@@ -290,8 +292,7 @@ bool load_leaves_room(const struct policy *p, uint64_t raw_milli); /* half a CPU
 void load_sample(struct policy *p, const struct policy_sample *s);
 void load_publish(struct policy *p); /* own entry from the state */
 uint64_t load_promised(const struct policy *p); /* demand milli of in[] and of placements here */
-/* Runnable milli that a program which begins here finds beside itself. own_milli: what the last sample has of it. */
-uint64_t load_for_new(const struct policy *p, uint32_t own_milli);
+uint64_t load_for_new(const struct policy *p); /* runnable milli that a command which starts here would find */
 /* Is it time to send a process of that size away? From low free memory, now or by the time when it could have left, or
  * signs of paging, until the reserve is free again. */
 bool memory_short(struct policy *p, uint64_t rss);
@@ -302,8 +303,11 @@ uint32_t load_threshold(const struct policy *p, uint32_t cpus_milli);
 
 /* moves.c */
 int move_order(struct policy *p, const struct policy_id *id, uint32_t slot);
-void move_place(struct policy *p, uint64_t token, uint32_t slot); /* slot NONE: here */
-int move_placed(struct policy *p, const struct policy_event *ev);
+/* The same of a task, which the balancer need not know. sampled_milli is its part of the last sample. */
+int move_launch(struct policy *p, const struct policy_id *id, uint32_t slot, uint32_t demand_milli,
+		uint32_t sampled_milli, uint64_t bytes);
+void move_place(struct policy *p, uint64_t token, uint32_t slot, uint64_t bytes); /* slot NONE: here */
+void move_guest_gone(struct policy *p, int64_t pid, uint32_t slot); /* A task has ended on that host, or has left it. */
 bool move_under_way(struct policy *p, const struct policy_id *id);
 int move_started(struct policy *p, const struct policy_move *m);
 int move_done(struct policy *p, const struct policy_move *m);
@@ -319,6 +323,7 @@ uint32_t moves_allowed(const struct policy *p, const struct here *here);
 /* admit.c */
 int64_t admit_room(const struct policy *p, bool returning);
 uint64_t admit_promised(const struct policy *p); /* bytes that guests will take that have not come */
+uint64_t admit_expected_milli(const struct policy *p); /* demand of guests that no sample has seen */
 uint64_t admit_arrived(const struct policy *p); /* of those that came since the last sample began */
 int admit_offer(struct policy *p, const struct policy_offer *o, struct policy_actions *ret);
 int admit_done(struct policy *p, uint64_t mig, bool ok, struct policy_actions *ret);
@@ -326,6 +331,11 @@ void admit_expire(struct policy *p);
 void admit_sampled(struct policy *p, uint64_t from_ns);
 
 /* prices.c; a node that is NULL: one of whose link nothing is known */
+uint64_t call_price_us(const struct policy *p, const struct hot *host);
+uint64_t carry_price_us(const struct policy *p, uint64_t bytes); /* CPU time of both nodes */
+uint64_t move_price_us(const struct policy *p); /* of a process without memory; never 0 */
+uint64_t setup_us(const struct policy *p); /* CPU time after which a program has set itself up */
+int price_note_move(struct policy *p, const char *to, uint64_t us, uint64_t bytes);
 /* Extra time per CPU time of a process that is away from home, milli. */
 uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct hot *host);
 /* Time per CPU time on that host, with its calls and bytes, milli. */
@@ -341,8 +351,6 @@ void survey(struct policy *p, uint64_t bytes);
 bool survey_usable(struct policy *p, struct look *l);
 void judge(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h, bool to_home,
 	   struct verdict *ret);
-void judge_return(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
-		  struct verdict *ret); /* a guest goes home though this node is not too loaded */
 /* No verdict on the process has a greater score, wherever it goes. */
 int64_t judge_most(const struct policy *p, const struct here *here, const struct proc *pr);
 bool gate_is_pressed(const struct policy *p, const struct here *here); /* so many wait that moves need no pause */
@@ -353,13 +361,27 @@ void decide(struct policy *p, struct policy_actions *ret);
 void decide_moved(struct policy *p, struct policy_actions *ret); /* a process has just left */
 void decide_freed(struct policy *p, struct policy_actions *ret); /* another node has free CPUs since just now */
 uint32_t best_for_node(struct policy *p, const struct here *here, uint32_t slot, struct verdict *ret);
-void place(struct policy *p, const struct policy_event *ev, struct policy_actions *ret); /* PLACE or BEGIN */
+void place(struct policy *p, const struct policy_event *ev, struct policy_actions *ret);
+
+struct placement {
+	uint64_t others_milli; /* the load that the process finds here */
+	uint64_t bytes, shunned;
+	bool may_stay;
+};
+
+/* Returns one of the least loaded hosts, or NONE if this node is as good. *ret_offer_milli is as in POLICY_DO_PLACE. */
+uint32_t place_choose(struct policy *p, const struct placement *ask, uint32_t *ret_offer_milli);
 
 /* Is there a CPU for another process beside so many? Where there is less than one, no process gets more than that. Some
  * room to spare, as exported loads fall slowly and never quite to 0. */
 static inline bool cpu_free(uint64_t raw_milli, uint32_t demand_milli, uint32_t cpus_milli)
 {
 	return raw_milli + (demand_milli < cpus_milli ? demand_milli : cpus_milli) <= cpus_milli + 100ULL;
+}
+
+static inline bool node_has_free_cpu(const struct hot *h, uint32_t demand_milli)
+{
+	return cpu_free((uint64_t)h->raw_milli + h->out_milli, demand_milli, h->cpus_milli);
 }
 
 /* Here since it is asked for each known node in each tick. */

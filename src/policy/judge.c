@@ -231,24 +231,6 @@ void judge(const struct policy *p, const struct here *here, const struct proc *p
 		judge_gain(p, here, pr, h, to_home, ret);
 }
 
-void judge_return(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
-		  struct verdict *ret)
-{
-	uint64_t raw = (uint64_t)h->raw_milli + h->out_milli;
-
-	*ret = (struct verdict){.why = POLICY_WHY_NONE};
-	ret->why = node_check(p, h, pr->last.rss, &ret->value, &ret->threshold);
-	if (ret->why != POLICY_WHY_NONE)
-		return;
-	if (!cpu_free(raw, pr->last.demand_milli, h->cpus_milli))
-		ret->why = say(POLICY_WHY_NODE_LOADED,
-			       policy_load(raw + pr->last.demand_milli, h->cpus_milli, h->speed),
-			       policy_load(h->cpus_milli, h->cpus_milli, h->speed), &ret->value, &ret->threshold);
-	else
-		judge_gain(p, here, pr, h, true, ret);
-}
-
-#define LINK_BUSY_US 2000000
 #define CROWD_MILLI 6000
 
 /* A move is done before its memory has followed, and only the next sample tells how much is left. */

@@ -150,10 +150,11 @@ void load_sample(struct policy *p, const struct policy_sample *s)
 	uint64_t raw = s->runnable_milli < RAW_MAX ? s->runnable_milli : RAW_MAX;
 	uint64_t began = p->now > s->dt_ns ? p->now - s->dt_ns : 0;
 
+	launch_note_sample(p);
 	p->local_q = policy_decay_local(p->local_q, raw * SCALE);
 	memory_sample(p, s);
 	p->raw_last = raw;
-	p->placed_gone = 0;
+	p->gone_milli = 0;
 	proc_ages(p);
 	p->sampled = true;
 	moves_sampled(p, began);
@@ -162,23 +163,20 @@ void load_sample(struct policy *p, const struct policy_sample *s)
 	load_publish(p);
 }
 
+/* Tasks that have started since the last sample count, too. */
 uint64_t load_promised(const struct policy *p)
 {
-	uint64_t sum = 0;
-	unsigned i;
+	uint64_t sum = admit_expected_milli(p) + launch_load(p) - MIN(launch_load(p), p->raw_last);
 
-	for (i = 0; i < IN_MAX; i++)
-		if (p->in[i].used)
-			sum += p->in[i].demand_milli;
-	for (i = 0; i < OUT_MAX; i++)
-		if (p->out[i].kind == OUT_PLACED && p->out[i].slot == NONE)
-			sum += p->out[i].demand_milli;
+	for (const struct out *o = p->out; o < p->out + p->out_high; o++)
+		if (o->kind == OUT_PLACED && o->slot == NONE)
+			sum += o->demand_milli;
 	return sum;
 }
 
 void load_publish(struct policy *p)
 {
-	uint64_t promised = admit_promised(p);
+	uint64_t promised = admit_promised(p) + p->plan.granted_bytes + p->plan.reserved_bytes;
 
 	p->self.age_us = 0;
 	p->self.mem_free = p->mem_now > promised ? p->mem_now - promised : 0; /* others must not count on it as well */
@@ -188,13 +186,13 @@ void load_publish(struct policy *p)
 
 /* Others are told of a lull only after some seconds; a program that begins here finds it. While some of a burst stay
  * here, the last sample may have all of it, also what leaves as soon as it is under way: then the one before counts. */
-uint64_t load_for_new(const struct policy *p, uint32_t own_milli)
+uint64_t load_for_new(const struct policy *p)
 {
-	uint64_t gone = moves_in_sample(p) + p->placed_gone + own_milli;
+	uint64_t gone = moves_in_sample(p) + p->gone_milli;
 	uint64_t raw = p->raw_last > gone ? p->raw_last - gone : 0, promised = load_promised(p);
 	uint64_t before = p->samples > 1 ? p->recent[(p->samples - 2) % LULL].q / SCALE : 0;
 
-	if (promised && !own_milli && before < raw)
+	if (promised && before < raw)
 		raw = before;
 	return raw + promised;
 }

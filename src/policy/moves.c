@@ -26,7 +26,7 @@ uint64_t moves_freed(struct policy *p)
 	uint64_t sum = 0;
 	struct out *o;
 
-	for (o = p->out; o < p->out + OUT_MAX; o++) {
+	for (o = p->out; o < p->out + p->out_high; o++) {
 		if (o->kind != OUT_DONE || !o->here_memory)
 			continue;
 		o->here_memory = false;
@@ -43,7 +43,7 @@ static void out_unthere(struct policy *p, struct out *o)
 	if (o->slot == NONE)
 		return;
 	h = &p->hot[o->slot];
-	h->out_milli -= o->demand_milli;
+	h->out_milli -= o->there_milli;
 	h->out_bytes -= o->bytes;
 	h->n_out--;
 	o->slot = NONE;
@@ -74,12 +74,18 @@ static struct out *out_add(struct policy *p, enum out_kind kind, uint32_t slot, 
 {
 	struct out *o;
 
-	for (o = p->out; o < p->out + OUT_MAX; o++)
+	for (o = p->out; o < p->out + p->out_high; o++)
 		if (o->kind == OUT_FREE)
 			break;
-	if (o == p->out + OUT_MAX)
+	if (o == p->out + p->out_max)
 		return NULL;
-	*o = (struct out){.kind = kind, .slot = slot, .demand_milli = demand, .bytes = bytes, .since_ns = p->now};
+	p->out_high += o == p->out + p->out_high;
+	*o = (struct out){.kind = kind,
+			  .slot = slot,
+			  .demand_milli = demand,
+			  .there_milli = demand,
+			  .bytes = bytes,
+			  .since_ns = p->now};
 	if (slot != NONE) {
 		p->hot[slot].out_milli += demand;
 		p->hot[slot].out_bytes += bytes;
@@ -92,9 +98,9 @@ bool moves_have_room(const struct policy *p)
 {
 	unsigned used = 0;
 
-	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+	for (const struct out *o = p->out; o < p->out + p->out_high; o++)
 		used += o->kind != OUT_FREE;
-	return used < OUT_MAX * 2 / 3;
+	return used < p->out_max * 2 / 3;
 }
 
 static void out_settle(struct policy *p, struct out *o)
@@ -103,41 +109,49 @@ static void out_settle(struct policy *p, struct out *o)
 		out_end(p, o);
 }
 
-void move_place(struct policy *p, uint64_t token, uint32_t slot)
+void move_place(struct policy *p, uint64_t token, uint32_t slot, uint64_t bytes)
 {
-	struct out *o = out_add(p, OUT_PLACED, slot, 1000, 0);
+	struct out *o = out_add(p, OUT_PLACED, slot, 1000, bytes);
 
 	if (o) /* one more placement than can be remembered is still a good placement */
 		o->token = token;
 }
 
 /* Short programs follow each other faster than samples and gossip tell. */
-int move_placed(struct policy *p, const struct policy_event *ev)
+void move_guest_gone(struct policy *p, int64_t pid, uint32_t slot)
 {
-	struct out *o = p->out;
-	uint32_t slot;
+	struct out *found = nullptr;
 
-	if (!name_ok(ev->placed.at, sizeof(ev->placed.at)) || !ev->placed.token)
-		return -EINVAL;
-	slot = node_find(p, ev->placed.at);
-	if (slot == NONE && !node_is_self(p, ev->placed.at))
-		return -ENOENT;
-	for (struct out *left = p->out; ev->placed.ended && left < p->out + OUT_MAX; left++)
-		left->ended |= left->kind == OUT_DONE && left->token == ev->placed.token;
-	while (o < p->out + OUT_MAX && (o->kind == OUT_FREE || o->token != ev->placed.token || o->slot != slot))
-		o++;
-	p->placed_gone += ev->placed.sampled_milli;
-	if (o == p->out + OUT_MAX) { /* the node's entry has it by now */
-		if (ev->placed.ended && slot != NONE)
-			node_one_less(p, slot);
-	} else if (ev->placed.ended) {
-		out_withdraw(p, o);
-		out_settle(p, o);
-	} else if (slot != NONE) {
-		o->kind = OUT_DONE;
-		o->since_ns = p->now;
+	for (struct out *o = p->out; o < p->out + p->out_high; o++) {
+		if (o->kind != OUT_DONE || o->token != (uint64_t)pid)
+			continue;
+		o->ended = true;
+		found = o->slot == slot ? o : found;
 	}
-	load_publish(p);
+	if (found) {
+		out_withdraw(p, found);
+		out_settle(p, found);
+	} else if (p->pulse[slot].used) { /* The host's entry includes it by now. */
+		node_one_less(p, slot);
+	}
+}
+
+int move_launch(struct policy *p, const struct policy_id *id, uint32_t slot, uint32_t demand_milli,
+		uint32_t sampled_milli, uint64_t bytes)
+{
+	struct out *o = out_add(p, OUT_MOVE, slot, demand_milli ? demand_milli : 1000, bytes);
+	struct proc *pr = proc_find(p, id);
+
+	if (!o)
+		return -ENOBUFS;
+	o->id = *id;
+	o->is_launch = true;
+	o->here = demand_milli && sampled_milli;
+	o->demand_milli = o->sampled_milli = o->here ? sampled_milli : 0;
+	p->here_milli += o->demand_milli;
+	p->n_moves++;
+	if (pr)
+		pr->moving = true;
 	return 0;
 }
 
@@ -169,7 +183,7 @@ static struct out *move_find(struct policy *p, const struct policy_id *id)
 	const struct policy_id *known = pr ? &pr->last.id : id;
 	struct out *o;
 
-	for (o = p->out; o < p->out + OUT_MAX; o++)
+	for (o = p->out; o < p->out + p->out_high; o++)
 		if (o->kind == OUT_MOVE && o->id.pid == known->pid && o->id.start_time == known->start_time &&
 		    strcmp(o->id.home, node_is_self(p, known->home) ? "" : known->home) == 0)
 			return o;
@@ -187,6 +201,8 @@ int move_started(struct policy *p, const struct policy_move *m)
 		return -EINVAL;
 	if (move_find(p, &m->id) || node_is_self(p, m->to))
 		return 0; /* known; or it comes here, which is not a move from here */
+	if (!m->id.home[0] && !proc_find(p, &m->id) && task_find(p, m->id.pid)) /* The balancer has not measured it. */
+		return move_launch(p, &m->id, node_find(p, m->to), 0, 0, 0);
 	return move_order(p, &m->id, node_find(p, m->to));
 }
 
@@ -216,6 +232,21 @@ int move_done(struct policy *p, const struct policy_move *m)
 		load_left(p, pr);
 		return proc_gone(p, &m->id);
 	}
+	/* A host that refuses a new program counts as having it until its next entry, so the next try goes elsewhere.
+	 */
+	if (o->is_launch && m->target_fault && slot != NONE) {
+		p->n_moves--;
+		out_unhere(p, o);
+		p->hot[slot].out_milli += o->there_milli ? 0 : 1000;
+		*o = (struct out){.kind = OUT_DONE,
+				  .slot = slot,
+				  .there_milli = o->there_milli ? o->there_milli : 1000,
+				  .bytes = o->bytes,
+				  .since_ns = p->now};
+		if (pr)
+			pr->moving = false;
+		return 0;
+	}
 	if (!m->target_fault) /* else it may never have promised one */
 		out_withdraw(p, o);
 	out_end(p, o);
@@ -232,12 +263,14 @@ void moves_expire(struct policy *p)
 {
 	struct out *o;
 
-	for (o = p->out; o < p->out + OUT_MAX; o++) {
+	for (o = p->out; o < p->out + p->out_high; o++) {
 		uint64_t limit = o->kind == OUT_PLACED ? PLACE_NS : p->par.move_timeout_ms * MS;
 
 		if (o->kind != OUT_FREE && p->now - o->since_ns >= limit)
 			out_end(p, o);
 	}
+	while (p->out_high && p->out[p->out_high - 1].kind == OUT_FREE)
+		p->out_high--;
 }
 
 void moves_seen_fresh(struct policy *p, uint32_t slot)
@@ -246,10 +279,14 @@ void moves_seen_fresh(struct policy *p, uint32_t slot)
 
 	if (!p->hot[slot].n_out)
 		return;
-	for (o = p->out; o < p->out + OUT_MAX; o++) {
+	for (o = p->out; o < p->out + p->out_high; o++) {
 		if (o->kind == OUT_FREE || o->slot != slot || p->pulse[slot].born_ns <= (int64_t)o->since_ns)
 			continue;
 		o->in_entry = o->kind == OUT_MOVE;
+		if (o->in_entry && o->is_launch) {
+			p->hot[slot].out_milli -= o->there_milli;
+			o->there_milli = 0;
+		}
 		if (o->kind != OUT_DONE)
 			continue;
 		out_unthere(p, o);
@@ -271,7 +308,7 @@ uint64_t moves_in_sample(const struct policy *p)
 {
 	uint64_t sum = 0;
 
-	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+	for (const struct out *o = p->out; o < p->out + p->out_high; o++)
 		sum += o->here ? o->sampled_milli : 0;
 	return sum;
 }
@@ -280,7 +317,7 @@ uint64_t moves_left_in_sample(const struct policy *p)
 {
 	uint64_t sum = 0;
 
-	for (const struct out *o = p->out; o < p->out + OUT_MAX; o++)
+	for (const struct out *o = p->out; o < p->out + p->out_high; o++)
 		sum += o->kind == OUT_DONE && o->here && !o->id.home[0] ? o->sampled_milli : 0;
 	return sum;
 }
@@ -289,7 +326,7 @@ void moves_sampled(struct policy *p, uint64_t from_ns)
 {
 	struct out *o;
 
-	for (o = p->out; o < p->out + OUT_MAX; o++) {
+	for (o = p->out; o < p->out + p->out_high; o++) {
 		if (o->kind == OUT_PLACED && o->slot == NONE && from_ns >= o->since_ns)
 			out_end(p, o); /* what was begun here is in the sample */
 		if (o->kind != OUT_DONE || !o->here)

@@ -208,7 +208,7 @@ static bool refuted(const struct policy *p, const struct pulse *h, const struct 
 	return age < (int64_t)(e->age_us * 1000) && age < (int64_t)(DOUBTFUL * p->par.gossip_ms * MS);
 }
 
-/* How far a neighbour may be believed about another node is bounded here and in outbid(); see docs/policy.md. */
+/* How far a neighbour may be believed about another node is bounded here and in outbid(); see docs/gossip.md. */
 int node_entry(struct policy *p, const struct policy_node *e, bool direct)
 {
 	struct pulse *h;

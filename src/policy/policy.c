@@ -9,6 +9,7 @@
 #include "internal.h"
 
 #define LIMIT_MAX 100000
+#define PROGRAMS_MAX 4096U
 
 static uint32_t power_of_two(uint32_t n)
 {
@@ -47,6 +48,7 @@ static int configure(struct policy *p, const struct policy_config *c)
 	memcpy(p->self.version, c->version, sizeof(p->self.version));
 	p->self.port = c->port;
 	p->self.cpus_milli = c->cpus_milli;
+	p->self.logical_milli = c->logical_milli;
 	p->self.speed = c->speed;
 	p->self.mem_total = c->mem_total < BYTES_MAX ? c->mem_total : BYTES_MAX;
 	if (p->self.mem_free > p->self.mem_total)
@@ -77,10 +79,31 @@ static void *cut(char *base, size_t *off, size_t n, size_t size)
 	return base ? base + at : NULL;
 }
 
+static void cut_table(struct table *t, char *base, size_t *off, uint32_t max)
+{
+	uint32_t *bucket = cut(base, off, power_of_two(max), sizeof(*bucket)),
+		 *next = cut(base, off, max, sizeof(*next));
+
+	if (base)
+		table_init(t, bucket, power_of_two(max), next, max);
+}
+
+static void arrange_planner(struct planner *plan, char *base, size_t *off, const struct policy_limits *lim)
+{
+	plan->task = cut(base, off, lim->processes, sizeof(*plan->task));
+	plan->job = cut(base, off, lim->processes, sizeof(*plan->job));
+	plan->grant = cut(base, off, lim->processes, sizeof(*plan->grant));
+	plan->row = cut(base, off, lim->nodes + 1, sizeof(*plan->row));
+	plan->program_mask = MIN(power_of_two(4 * lim->processes), PROGRAMS_MAX) - 1;
+	plan->program = cut(base, off, plan->program_mask + 1, sizeof(*plan->program));
+	cut_table(&plan->tasks, base, off, lim->processes);
+	cut_table(&plan->jobs, base, off, lim->processes);
+	cut_table(&plan->grants, base, off, lim->processes);
+	plan->first_waiting = plan->last_waiting = NONE;
+}
+
 static size_t arrange(struct policy *p, char *base, const struct policy_limits *lim)
 {
-	uint32_t nb = power_of_two(lim->nodes), pb = power_of_two(lim->processes);
-	uint32_t *bucket, *next;
 	size_t off = sizeof(*p);
 
 	p->pulse = cut(base, &off, lim->nodes, sizeof(*p->pulse));
@@ -90,14 +113,11 @@ static size_t arrange(struct policy *p, char *base, const struct policy_limits *
 	p->alive = cut(base, &off, lim->nodes, sizeof(*p->alive));
 	p->proc = cut(base, &off, lim->processes, sizeof(*p->proc));
 	p->movable = cut(base, &off, lim->processes, sizeof(*p->movable));
-	bucket = cut(base, &off, nb, sizeof(*bucket));
-	next = cut(base, &off, lim->nodes, sizeof(*next));
-	if (base)
-		table_init(&p->nodes, bucket, nb, next, lim->nodes);
-	bucket = cut(base, &off, pb, sizeof(*bucket));
-	next = cut(base, &off, lim->processes, sizeof(*next));
-	if (base)
-		table_init(&p->procs, bucket, pb, next, lim->processes);
+	p->out_max = MIN(MAX(lim->processes, OUT_LEAST), OUT_MOST);
+	p->out = cut(base, &off, p->out_max, sizeof(*p->out));
+	cut_table(&p->nodes, base, &off, lim->nodes);
+	cut_table(&p->procs, base, &off, lim->processes);
+	arrange_planner(&p->plan, base, &off, lim);
 	return off;
 }
 
@@ -105,16 +125,16 @@ int policy_new(const struct policy_limits *limits, const struct policy_config *c
 	       struct policy **ret)
 {
 	struct policy measure = {0}, *p;
-	size_t size;
+	char *arena;
 
 	if (!limits->nodes || limits->nodes > LIMIT_MAX || !limits->processes || limits->processes > LIMIT_MAX ||
 	    !config_ok(config) || now_ns > INT64_MAX)
 		return -EINVAL;
-	size = (arrange(&measure, NULL, limits) + 63) / 64 * 64;
-	p = aligned_alloc(64, size);
-	if (!p)
+	arena = calloc(1, arrange(&measure, NULL, limits) + 64); /* Pages that stay unused take no memory. */
+	if (!arena)
 		return -ENOMEM;
-	memset(p, 0, size);
+	p = (struct policy *)(arena + -(uintptr_t)arena % 64);
+	p->arena = arena;
 	(void)arrange(p, (char *)p, limits);
 	p->lim = *limits;
 	p->now = now_ns;
@@ -128,13 +148,15 @@ int policy_new(const struct policy_limits *limits, const struct policy_config *c
 	p->self.state = POLICY_UP;
 	memcpy(p->self.name, config->name, sizeof(p->self.name));
 	(void)configure(p, config); /* was checked above */
+	p->plan.memory = (struct policy_memory){p->self.mem_total, p->mem_now};
 	*ret = p;
 	return 0;
 }
 
 void policy_free(struct policy *p)
 {
-	free(p);
+	if (p)
+		free(p->arena);
 }
 
 static int admin(struct policy *p, enum policy_admin_op op, const struct policy_id *id)
@@ -176,6 +198,7 @@ static int tick(struct policy *p, struct policy_actions *ret)
 {
 	moves_expire(p);
 	admit_expire(p);
+	grants_expire(p);
 	nodes_sweep(p, ret);
 	decide(p, ret);
 	gossip_send(p, ret);
@@ -193,12 +216,13 @@ static int leave(struct policy *p)
 static int process_ended(struct policy *p, const struct policy_id *id, struct policy_actions *ret)
 {
 	const struct proc *pr = id_ok(id) == 0 ? proc_find(p, id) : NULL;
+	bool was_task = id_ok(id) == 0 && node_is_self(p, id->home) && task_gone(p, id);
 
 	if (pr) {
 		load_ended(p, pr);
 		gossip_freed(p, ret);
 	}
-	return proc_gone(p, id);
+	return was_task && !pr ? 0 : proc_gone(p, id);
 }
 
 static int heard(struct policy *p, const struct policy_node *e, bool direct, struct policy_actions *ret)
@@ -207,6 +231,8 @@ static int heard(struct policy *p, const struct policy_node *e, bool direct, str
 
 	if (r == 0 && direct && e->state & POLICY_FREED)
 		decide_freed(p, ret);
+	if (r == 0 && direct && (p->plan.waiting || e->state & POLICY_FREED))
+		plan_soon(p);
 	return r;
 }
 
@@ -215,6 +241,58 @@ static void go_on_expelling(struct policy *p, struct policy_actions *ret)
 {
 	if (p->expelling && p->self.guests)
 		decide(p, ret);
+}
+
+static int move_ended(struct policy *p, const struct policy_move *m, struct policy_actions *ret)
+{
+	int r = move_done(p, m);
+
+	if (r == 0 && m->ok) {
+		go_on_expelling(p, ret);
+		decide_moved(p, ret);
+	}
+	return r != -EINVAL && task_move_done(p, m) == 0 ? 0 : r;
+}
+
+static int dispatch_home(struct policy *p, const struct policy_event *ev, struct policy_actions *ret)
+{
+	int r;
+
+	switch (ev->type) {
+	case POLICY_EV_TASK:
+		r = task_update(p, &ev->task);
+		if (r == 0 && ev->task.flags & POLICY_TASK_COUNTED)
+			locality_counted(p, &ev->task, ret);
+		return r;
+	case POLICY_EV_JOB:
+		return job_register(p, &ev->job);
+	case POLICY_EV_MEMORY:
+		p->plan.memory.total = MIN(ev->memory.total, BYTES_MAX);
+		p->plan.memory.free = MIN(ev->memory.free, p->plan.memory.total);
+		return 0;
+	case POLICY_EV_PLAN:
+		p->plan.has_missing_nodes = ev->plan.has_missing_nodes;
+		plan(p, MIN(ev->plan.polling_ns, BYTES_MAX), ret);
+		return 0;
+	case POLICY_EV_RESERVE:
+		return grant_request(p, &ev->reservation, ret);
+	case POLICY_EV_RESERVED:
+		return queue_answered(p, &ev->reservation, ret);
+	case POLICY_EV_RETURN:
+		return relief_return(p, &ev->ret, ret);
+	case POLICY_EV_READS:
+		return locality_note(p, &ev->reads);
+	case POLICY_EV_PROGRAM:
+		return program_load(p, &ev->program);
+	case POLICY_EV_MOVE_TIME:
+		if (!name_ok(ev->move_time.name, sizeof(ev->move_time.name)))
+			return -EINVAL;
+		return price_note_move(p, ev->move_time.name, ev->move_time.us, ev->move_time.bytes);
+	case POLICY_EV_CHECKPOINT:
+		return checkpoints_note(p, ev->checkpoint.pid, ev->checkpoint.is_wanted);
+	default:
+		return -EINVAL;
+	}
 }
 
 static int dispatch(struct policy *p, const struct policy_event *ev, struct policy_actions *ret)
@@ -238,12 +316,7 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 	case POLICY_EV_MOVE_STARTED:
 		return move_started(p, &ev->move);
 	case POLICY_EV_MOVE_DONE:
-		r = move_done(p, &ev->move);
-		if (r == 0 && ev->move.ok) {
-			go_on_expelling(p, ret);
-			decide_moved(p, ret);
-		}
-		return r;
+		return move_ended(p, &ev->move, ret);
 	case POLICY_EV_GUEST_OFFER:
 		return admit_offer(p, &ev->offer, ret);
 	case POLICY_EV_GUEST_DONE:
@@ -259,11 +332,8 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 			return -EINVAL;
 		return node_failed(p, ev->peer.name, ev->type == POLICY_EV_PEER_LEFT, ret);
 	case POLICY_EV_PLACE:
-	case POLICY_EV_BEGIN:
 		place(p, ev, ret);
 		return 0;
-	case POLICY_EV_PLACED:
-		return move_placed(p, ev);
 	case POLICY_EV_HELD:
 		p->mem_held_next = ev->held < p->self.mem_total ? ev->held : p->self.mem_total;
 		return 0;
@@ -284,7 +354,7 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 	case POLICY_EV_LEAVE:
 		return leave(p);
 	default:
-		return -EINVAL;
+		return dispatch_home(p, ev, ret);
 	}
 }
 

@@ -10,7 +10,7 @@
  * (speed 10000); load = runnable / (CPUs * speed / 10000). cpus_milli: 1000 = one CPU. Times are CLOCK_MONOTONIC
  * nanoseconds of this node unless a name says otherwise. Names are NUL-terminated and not empty unless said.
  *
- * The daemon, once a second: SAMPLE, one PROCESS for each process it watches, TICK; each entry of each gossip
+ * The daemon, once a second: SAMPLE, one PROCESS for each guest, the reports of home.h, TICK; each entry of each gossip
  * message at once as ENTRY; to a message that asks, it answers with policy_window() of policy_window_size(). Where
  * something moves: MOVE_STARTED (by hand only), MOVE_DONE; on the receiving side GUEST_OFFER, GUEST_DONE. After each
  * step it carries out the actions.
@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/cleanup.h"
+#include "home.h"
 
-#define POLICY_NAME_MAX 64 /* bytes without the NUL, as in src/wire/messages.def */
 #define POLICY_VERSION_MAX 32
 #define POLICY_WINDOW_MAX 256
 #define POLICY_ACTIONS_MAX 48
@@ -80,7 +80,8 @@ struct policy_node {
 	uint64_t seq; /* within it the higher */
 	uint64_t age_us; /* since the node itself said this */
 	uint32_t state; /* enum policy_state */
-	uint32_t cpus_milli;
+	uint32_t cpus_milli; /* A core's further hardware threads count as fractions. */
+	uint32_t logical_milli; /* They count as whole processors here; 0: there are none. */
 	uint32_t speed;
 	uint32_t load_milli; /* rises slowly, falls at once: own decisions */
 	uint32_t export_milli; /* rises at once, falls slowly: what others decide by; promised places included */
@@ -105,8 +106,8 @@ enum policy_process_flag {
 	POLICY_PROC_STARTING = 32, /* the same for now: its program is known to make many calls at this age */
 	POLICY_PROC_CHOSEN = 64, /* a guest that a policy has sent here for its speed, not a person or a shortage */
 	POLICY_PROC_STREAMS = 128, /* at home: policy_streams(), so others leave first */
-	POLICY_PROC_RETURNS = 256, /* it keeps coming home for the same reason */
-	POLICY_PROC_LIKE_LOST = 512, /* its like has just lost by leaving */
+	POLICY_PROC_LOST = 256, /* a move of it, of a sibling or of an earlier run has failed to pay */
+	POLICY_PROC_REGRET = 512, /* its job has lost as much by moves as it may */
 };
 
 /* What the daemon measured of one process that runs on this node, over the last second. */
@@ -142,15 +143,25 @@ enum policy_event_type {
 	POLICY_EV_PEER_LEFT, /* name: it said that it leaves; holds until a new incarnation */
 	POLICY_EV_PLACE, /* place: where to start something -> PLACE */
 	POLICY_EV_LEAVE, /* this node leaves: guests are expelled; bringing its own home is the daemon's work */
-	POLICY_EV_PLACED, /* placed: something that was given a place is expected or has come there, or one of ours has
-			     ended */
+	POLICY_EV_PLACED, /* occurs only in recordings of version 3, and is refused */
 	POLICY_EV_HELD, /* held: before a sample, if there is any such memory */
 	POLICY_EV_SPEED, /* speed: of memory on its way between this node and another */
 	POLICY_EV_MISFIT, /* misfit: the node's Linux, Godwit or CPUs do not suit this process */
 	POLICY_EV_BARRED, /* misfit: the node's settings keep this process out, but not all */
 	POLICY_EV_TRIP, /* trip: the network's round trip to that node */
 	POLICY_EV_FLOW, /* flow: after PROCESS, of one that streams */
-	POLICY_EV_BEGIN, /* place: as PLACE, for a program that has begun here and would have to move */
+	POLICY_EV_BEGIN, /* likewise only in those recordings */
+	POLICY_EV_TASK, /* task; PROCESS_GONE tells of its end */
+	POLICY_EV_JOB, /* job: `godwit run` has asked -> START or REFUSE, now or later */
+	POLICY_EV_MEMORY, /* memory: before PLAN, RESERVE and RETURN */
+	POLICY_EV_PLAN, /* plan: decide about this home's jobs */
+	POLICY_EV_RESERVE, /* reservation: of another home -> ADMIT if it asks */
+	POLICY_EV_RESERVED, /* reservation: a host's answer */
+	POLICY_EV_RETURN, /* ret */
+	POLICY_EV_READS, /* reads */
+	POLICY_EV_PROGRAM, /* program: as an earlier daemon has stored it */
+	POLICY_EV_MOVE_TIME, /* move_time: a move from home to that host has succeeded */
+	POLICY_EV_CHECKPOINT, /* checkpoint */
 	POLICY_EV__MAX
 };
 
@@ -163,7 +174,7 @@ struct policy_config {
 	uint16_t port;
 	uint64_t incarnation; /* at the start only */
 	uint64_t seed; /* of the luck; at the start only */
-	uint32_t cpus_milli, speed;
+	uint32_t cpus_milli, logical_milli, speed;
 	uint64_t mem_total;
 	uint64_t mem_free; /* at the start only */
 };
@@ -183,6 +194,7 @@ struct policy_move {
 	bool ok; /* MOVE_DONE */
 	bool target_fault; /* MOVE_DONE, not ok: the target refused or failed (it is left alone for a while); otherwise
 			    * the process is to blame and is itself left alone */
+	bool is_transient; /* MOVE_DONE, not ok: another try may succeed at once */
 	uint32_t reason; /* opaque, kept for policy_why() */
 };
 
@@ -191,6 +203,8 @@ struct policy_offer {
 	char from[POLICY_NAME_MAX + 1]; /* node where the process runs now */
 	uint32_t from_load_milli; /* exported load of that node as it says itself; 0: as gossip has it */
 	uint64_t bytes; /* memory that it will need here */
+	char home[POLICY_NAME_MAX + 1]; /* with the next field, names a reservation that it may use */
+	int64_t job;
 	uint32_t demand_milli; /* CPU it wants; 0: not known, one CPU */
 	bool features_ok; /* this node's CPU and kernel can run it */
 	bool automatic; /* the other node's policy decided, not a person: refused also when it would not pay */
@@ -236,16 +250,7 @@ struct policy_event {
 			uint64_t token; /* given back in the action */
 			uint64_t bytes;
 			bool not_here; /* leave this node out */
-			uint32_t sampled_milli; /* BEGIN: what the last sample of this node has of it */
-			uint64_t rss,
-			    work_us; /* BEGIN: its size, and the CPU time that it will need yet; 0: not known */
 		} place;
-		struct {
-			uint64_t token; /* of that PLACE, or the pid of one that was moved; not 0 */
-			char at[POLICY_NAME_MAX + 1]; /* the node that it was given */
-			bool ended; /* else it has come there */
-			uint32_t sampled_milli; /* what the last sample of this node has of it */
-		} placed;
 		struct {
 			char name[POLICY_NAME_MAX + 1];
 			uint32_t mib; /* per second */
@@ -262,6 +267,25 @@ struct policy_event {
 			struct policy_id id;
 			uint32_t kib; /* read and written in a second of its CPU time */
 		} flow;
+		struct policy_task task;
+		struct policy_job job;
+		struct policy_memory memory;
+		struct {
+			uint64_t polling_ns; /* CPU time that the reports of this round have taken */
+			bool has_missing_nodes; /* A member of the cluster has not been heard from. */
+		} plan;
+		struct policy_reservation reservation;
+		struct policy_return ret;
+		struct policy_remote_reads reads;
+		struct policy_program program;
+		struct {
+			char name[POLICY_NAME_MAX + 1];
+			uint64_t us, bytes;
+		} move_time;
+		struct {
+			int64_t pid;
+			bool is_wanted; /* false: it has been taken, or is no longer due */
+		} checkpoint;
 		uint64_t held; /* bytes of processes that have left, which are freed when they have followed them */
 	};
 };
@@ -278,10 +302,30 @@ enum policy_action_type {
 	POLICY_DO_NODE_DEAD, /* node: gone by hearsay or failure. Hearsay: a link that works proves the contrary */
 	POLICY_DO_NODE_FORGOTTEN, /* node: no longer known */
 	POLICY_DO_EXPELLED, /* no guest is left after EXPEL or LEAVE */
+	POLICY_DO_START, /* job */
+	POLICY_DO_REFUSE, /* job: with the reason, and the most that a node has */
+	POLICY_DO_RESERVE, /* reservation: tell that host; if it asks, answer with RESERVED */
+	POLICY_DO_PAUSE, /* job: of one task at home, which is to pause if the value is 1, and to go on if it is 0 */
+	POLICY_DO_CHECKPOINT, /* job: of one task, whose checkpoint may travel now */
 	POLICY_DO__MAX
 };
 
-enum policy_motive { POLICY_BALANCE = 1, POLICY_GO_HOME, POLICY_MEMORY, POLICY_EXPEL, POLICY_MOTIVE__MAX };
+enum policy_motive {
+	POLICY_BALANCE = 1,
+	POLICY_GO_HOME, /* of a guest, for its speed */
+	POLICY_MEMORY,
+	POLICY_EXPEL,
+	POLICY_LAUNCH, /* of a new program, for its speed */
+	POLICY_NAMED, /* to the node that its user has named */
+	POLICY_ROOM, /* to the host that has the memory which home lacks */
+	POLICY_UNDO, /* home, because its job gets more done there */
+	POLICY_DATA, /* to the node whose files it reads */
+	POLICY_STAND_IN, /* to the host of a task that streams, */
+	POLICY_STREAMS, /* which then comes home */
+	POLICY_FREEZE,
+	POLICY_THAW,
+	POLICY_MOTIVE__MAX
+};
 
 struct policy_action {
 	enum policy_action_type type;
@@ -298,7 +342,14 @@ struct policy_action {
 			enum policy_motive motive;
 			uint32_t gain_percent; /* expected: how much faster */
 			int64_t saved_us; /* expected: time that the process saves, cost of the move deducted */
+			uint32_t offer_milli; /* as in place; 0: policy_offer_load() holds */
 		} move;
+		struct {
+			int64_t pid;
+			unsigned why; /* enum policy_why */
+			int64_t value;
+		} job;
+		struct policy_reservation reservation;
 		struct {
 			uint64_t mig;
 			bool accept;
@@ -327,7 +378,7 @@ struct policy_actions {
 
 struct policy_limits {
 	uint32_t nodes; /* other nodes that may be known, 1 to 100000; about 450 bytes each */
-	uint32_t processes; /* local processes watched, 1 to 100000; about 250 bytes each */
+	uint32_t processes; /* local processes watched, 1 to 100000; about 2 kB for each that is used */
 };
 
 struct policy;
@@ -359,6 +410,12 @@ struct policy_node_view {
 	uint32_t expected_milli; /* exported load and processes on their way there */
 };
 
+/* Returns the processors of a node as its users count them. */
+static inline uint32_t policy_logical_milli(const struct policy_node *node)
+{
+	return node->logical_milli ? node->logical_milli : node->cpus_milli;
+}
+
 /* Walks over this node (first) and all known ones: *cursor starts at 0. False behind the last. */
 bool policy_node_next(const struct policy *p, unsigned *cursor, struct policy_node_view *ret);
 bool policy_node_find(const struct policy *p, const char *name, struct policy_node_view *ret);
@@ -367,13 +424,6 @@ const struct policy_node *policy_self(const struct policy *p); /* own entry as i
 uint32_t policy_offer_load(const struct policy *p);
 const struct policy_params *policy_params(const struct policy *p);
 uint64_t policy_tick_ns(const struct policy *p); /* from tick to tick: a second, less for who gossips more often */
-/* What a process at home has read and written, by which is guessed what that would cost it away. */
-struct policy_io {
-	uint64_t reads, writes; /* calls */
-	uint64_t read_bytes, written_bytes;
-	bool reads_others, writes_others; /* not only files: pipes, sockets, devices */
-	bool reads_files, writes_files; /* besides those, it has files open for that */
-};
 /* So many trips to home, each of call_us, that would be. The host answers reads and writes of files itself: then one
  * costs file_us, and each MiB a trip. Opens are not counted at home; what is measured on a host has them. */
 uint64_t policy_trips(const struct policy_params *par, const struct policy_io *io);
@@ -449,18 +499,6 @@ bool policy_drawn(const struct policy *p, const char *at, const char *to, const 
 
 /* Would it burden two nodes to carry what a process reads and writes in a second of its CPU time? */
 bool policy_streams(const struct policy_params *par, uint64_t bytes_per_s);
-
-/* A process of this home on a host. */
-struct policy_away {
-	const char *host;
-	uint64_t bytes_per_s; /* of its CPU time, carried either way */
-	uint64_t expected_us; /* CPU time that it will need yet */
-	uint64_t rss;
-	uint32_t cpu_milli;
-};
-
-/* True: it pays to send *ret to that host, and to bring that process home instead. */
-bool policy_stand_in(const struct policy *p, const struct policy_away *a, struct policy_id *ret);
 
 /* ---- formulas, for tests, the simulator and documents ---------------------------------------------------- */
 

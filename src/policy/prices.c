@@ -3,9 +3,11 @@
  * What calls, bytes and moves cost on the link to a node.
  * Promise: what has been measured of a link counts, and the parameters stand in for the rest. Must not: know loads.
  */
+#include <errno.h>
 #include "internal.h"
 
 #define EARLY_US 1000000
+#define SETUP_MOVES 100 /* A program has set itself up when it has computed for as long as so many moves take. */
 #define MOVE_TRIPS 10 /* round trips of a move: offer, handshake, image and first pages */
 
 static uint64_t trip_us(const struct policy *p, const struct hot *h)
@@ -14,7 +16,7 @@ static uint64_t trip_us(const struct policy *p, const struct hot *h)
 }
 
 /* With call_us 0, the administrator says that calls cost nothing. */
-static uint64_t call_us(const struct policy *p, const struct hot *h)
+uint64_t call_price_us(const struct policy *p, const struct hot *h)
 {
 	return p->par.call_us ? p->par.call_us + trip_us(p, h) : 0;
 }
@@ -23,7 +25,7 @@ uint64_t policy_call_us(const struct policy *p, const char *node)
 {
 	uint32_t slot = node_find(p, node);
 
-	return call_us(p, slot == NONE ? NULL : &p->hot[slot]);
+	return call_price_us(p, slot == NONE ? NULL : &p->hot[slot]);
 }
 
 uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us)
@@ -43,7 +45,7 @@ uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct 
 
 	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
 		return 0;
-	v = pr->last.calls * call_us(p, pr->home_hash ? NULL : host) / cpu;
+	v = pr->last.calls * call_price_us(p, pr->home_hash ? NULL : host) / cpu;
 	return v < SLOW_MAX ? v : SLOW_MAX;
 }
 
@@ -63,12 +65,46 @@ uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct h
 	return computes > flows ? computes : flows < SLOW_MAX ? flows : SLOW_MAX;
 }
 
+uint64_t carry_price_us(const struct policy *p, uint64_t bytes)
+{
+	return (bytes >> 10) * p->par.carry_us >> 10;
+}
+
+static uint64_t fixed_us(const struct policy *p)
+{
+	return p->plan.move_us ? p->plan.move_us : p->par.move_fixed_ms * 1000ULL;
+}
+
+uint64_t move_price_us(const struct policy *p)
+{
+	return MAX(fixed_us(p), 1000);
+}
+
+uint64_t setup_us(const struct policy *p)
+{
+	return SETUP_MOVES * move_price_us(p);
+}
+
+/* Busy nodes make a move take longer without making it dearer, so the price falls quickly and rises slowly. */
+int price_note_move(struct policy *p, const char *to, uint64_t us, uint64_t bytes)
+{
+	uint32_t slot = node_find(p, to);
+	uint64_t price_us = move_price_us(p), way_us;
+
+	if (slot == NONE)
+		return -ENOENT;
+	way_us = MOVE_TRIPS * trip_us(p, &p->hot[slot]) + carry_price_us(p, MIN(bytes, BYTES_MAX));
+	us = MIN(MAX(us - MIN(us, way_us), us / 2), 2 * price_us);
+	p->plan.move_us = MIN(us < price_us ? (price_us + us) / 2 : price_us + (us - price_us) / 16, 60'000'000);
+	return 0;
+}
+
 /* The process runs on while its memory travels, and waits only for the pages that it needs before they have come. But
  * it does not get far without the rest. */
 uint64_t move_cost_us(const struct policy *p, uint64_t rss, const struct hot *to)
 {
 	uint64_t travel = travel_us(p, to, rss), early = travel < EARLY_US ? travel : EARLY_US;
 
-	return p->par.move_fixed_ms * 1000ULL + MOVE_TRIPS * trip_us(p, to) + (rss >> 20) * p->par.carry_us +
+	return fixed_us(p) + MOVE_TRIPS * trip_us(p, to) + (rss >> 20) * p->par.carry_us +
 	       early * p->par.wait_percent / 100 + travel - early;
 }

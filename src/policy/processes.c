@@ -283,8 +283,8 @@ enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64
 	WHY(CALL_BOUND, proc_call_bound(p, pr, value, threshold));
 	(void)below(0, 0, value, threshold);
 	WHY(STARTING, e->flags & POLICY_PROC_STARTING && !(e->flags & POLICY_PROC_CPU));
-	WHY(RETURNS, e->flags & POLICY_PROC_RETURNS && !(e->flags & POLICY_PROC_CPU));
-	WHY(LIKE_LOST, e->flags & POLICY_PROC_LIKE_LOST && !(e->flags & POLICY_PROC_CPU));
+	WHY(LOST, e->flags & POLICY_PROC_LOST && !(e->flags & POLICY_PROC_CPU));
+	WHY(REGRET, e->flags & POLICY_PROC_REGRET && !(e->flags & POLICY_PROC_CPU));
 	WHY(NOT_FAMILY, !(e->flags & POLICY_PROC_FAMILY));
 	WHY(MOVING, pr->moving || e->flags & POLICY_PROC_BUSY);
 	WHY(RESIDENCE, e->arrived_ns && below(here_ns / MS, residence(p, pr), value, threshold));

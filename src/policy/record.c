@@ -24,6 +24,7 @@ struct tape {
 	uint8_t *bytes;
 	size_t at, n; /* n: what there is to read, or room to write */
 	bool writing, bad;
+	uint32_t version;
 };
 
 static void raw(struct tape *t, void *p, size_t size)
@@ -141,6 +142,8 @@ static void over_config(struct tape *t, struct policy_config *c)
 	NUMBER(t, c->incarnation);
 	NUMBER(t, c->seed);
 	NUMBER(t, c->cpus_milli);
+	if (t->version > 3)
+		NUMBER(t, c->logical_milli);
 	NUMBER(t, c->speed);
 	NUMBER(t, c->mem_total);
 	NUMBER(t, c->mem_free);
@@ -170,6 +173,8 @@ static void over_entry(struct tape *t, struct policy_node *e)
 	NUMBER(t, e->state);
 	e->state &= ~STATE_UNUSED;
 	NUMBER(t, e->cpus_milli);
+	if (t->version > 3)
+		NUMBER(t, e->logical_milli);
 	NUMBER(t, e->speed);
 	NUMBER(t, e->load_milli);
 	NUMBER(t, e->export_milli);
@@ -185,6 +190,8 @@ static void over_move(struct tape *t, struct policy_move *m)
 	text(t, m->to, sizeof(m->to));
 	flag(t, &m->ok);
 	flag(t, &m->target_fault);
+	if (t->version > 3)
+		flag(t, &m->is_transient);
 	NUMBER(t, m->reason);
 }
 
@@ -198,6 +205,120 @@ static void over_offer(struct tape *t, struct policy_offer *o)
 	flag(t, &o->features_ok);
 	flag(t, &o->automatic);
 	flag(t, &o->returning);
+	if (t->version > 3) {
+		text(t, o->home, sizeof(o->home));
+		NUMBER(t, o->job);
+	}
+}
+
+static void over_keys(struct tape *t, uint64_t keys[static POLICY_KEYS])
+{
+	for (unsigned i = 0; i < POLICY_KEYS; i++)
+		NUMBER(t, keys[i]);
+}
+
+static void over_io(struct tape *t, struct policy_io *io)
+{
+	NUMBER(t, io->reads);
+	NUMBER(t, io->writes);
+	NUMBER(t, io->read_bytes);
+	NUMBER(t, io->written_bytes);
+	flag(t, &io->reads_others);
+	flag(t, &io->writes_others);
+	flag(t, &io->reads_files);
+	flag(t, &io->writes_files);
+}
+
+static void over_task(struct tape *t, struct policy_task *e)
+{
+	NUMBER(t, e->pid);
+	NUMBER(t, e->start_time);
+	NUMBER(t, e->job);
+	over_keys(t, e->keys);
+	NUMBER(t, e->flags);
+	NUMBER(t, e->treat);
+	NUMBER(t, e->confined);
+	NUMBER(t, e->cpu_milli);
+	NUMBER(t, e->demand_milli);
+	NUMBER(t, e->runnable);
+	NUMBER(t, e->cpu_us);
+	NUMBER(t, e->rss);
+	NUMBER(t, e->own_bytes);
+	NUMBER(t, e->deputy_bytes);
+	NUMBER(t, e->lost_us);
+	NUMBER(t, e->calls);
+	NUMBER(t, e->carried_bytes);
+	if (e->flags & POLICY_TASK_COUNTED)
+		over_io(t, &e->io);
+	e->arrival = (enum policy_arrival)choice(t, e->arrival, 0, POLICY_ARRIVED__MAX - 1);
+	text(t, e->host, sizeof(e->host));
+}
+
+static void over_job(struct tape *t, struct policy_job *j)
+{
+	NUMBER(t, j->pid);
+	NUMBER(t, j->start_time);
+	NUMBER(t, j->uid);
+	j->wait = (enum policy_wait)choice(t, j->wait, 0, POLICY_WAIT__MAX - 1);
+	NUMBER(t, j->since_ns);
+	over_keys(t, j->keys);
+	NUMBER(t, j->bytes);
+	NUMBER(t, j->cpus_milli);
+	flag(t, &j->stays);
+	NUMBER(t, j->outer);
+	NUMBER(t, j->input_pipe);
+	NUMBER(t, j->output_pipe);
+	text(t, j->target, sizeof(j->target));
+}
+
+static void over_reservation(struct tape *t, struct policy_reservation *r)
+{
+	text(t, r->node, sizeof(r->node));
+	NUMBER(t, r->job);
+	NUMBER(t, r->bytes);
+	NUMBER(t, r->cpus_milli);
+	flag(t, &r->asks);
+	flag(t, &r->granted);
+	flag(t, &r->barred);
+}
+
+static void over_return(struct tape *t, struct policy_return *r)
+{
+	r->op = (enum policy_return_op)choice(t, r->op, 0, POLICY_RETURN__MAX - 1);
+	NUMBER(t, r->pid);
+	NUMBER(t, r->bytes);
+	NUMBER(t, r->group);
+	NUMBER(t, r->group_room);
+	flag(t, &r->outgrew_group);
+	flag(t, &r->is_needed);
+}
+
+static void over_program(struct tape *t, struct policy_program *p)
+{
+	NUMBER(t, p->key);
+	NUMBER(t, p->cpu_us);
+	NUMBER(t, p->hold_us);
+	NUMBER(t, p->bytes);
+	NUMBER(t, p->grow_ns);
+	NUMBER(t, p->grow_us);
+	NUMBER(t, p->confirmed);
+	flag(t, &p->confined);
+}
+
+/* The two events of version 3 that no planner takes any more are read without their content. */
+static void skip_placement(struct tape *t, enum policy_event_type type)
+{
+	char bytes[POLICY_NAME_MAX + 1] = "";
+
+	if (t->version > 3)
+		return;
+	if (type == POLICY_EV_BEGIN) {
+		raw(t, bytes, 4 + 8 + 8 + 8 + 8 + 1);
+		return;
+	}
+	raw(t, bytes, 8);
+	text(t, bytes, sizeof(bytes));
+	raw(t, bytes, 1 + 4);
 }
 
 static void over_event(struct tape *t, struct policy_event *ev)
@@ -244,21 +365,53 @@ static void over_event(struct tape *t, struct policy_event *ev)
 	case POLICY_EV_PEER_LEFT:
 		text(t, ev->peer.name, sizeof(ev->peer.name));
 		break;
-	case POLICY_EV_BEGIN:
-		NUMBER(t, ev->place.sampled_milli);
-		NUMBER(t, ev->place.rss);
-		NUMBER(t, ev->place.work_us);
-		[[fallthrough]];
 	case POLICY_EV_PLACE:
 		NUMBER(t, ev->place.token);
 		NUMBER(t, ev->place.bytes);
 		flag(t, &ev->place.not_here);
 		break;
+	case POLICY_EV_BEGIN:
 	case POLICY_EV_PLACED:
-		NUMBER(t, ev->placed.token);
-		text(t, ev->placed.at, sizeof(ev->placed.at));
-		flag(t, &ev->placed.ended);
-		NUMBER(t, ev->placed.sampled_milli);
+		skip_placement(t, ev->type);
+		break;
+	case POLICY_EV_TASK:
+		over_task(t, &ev->task);
+		break;
+	case POLICY_EV_JOB:
+		over_job(t, &ev->job);
+		break;
+	case POLICY_EV_MEMORY:
+		NUMBER(t, ev->memory.total);
+		NUMBER(t, ev->memory.free);
+		break;
+	case POLICY_EV_PLAN:
+		NUMBER(t, ev->plan.polling_ns);
+		flag(t, &ev->plan.has_missing_nodes);
+		break;
+	case POLICY_EV_RESERVE:
+	case POLICY_EV_RESERVED:
+		over_reservation(t, &ev->reservation);
+		break;
+	case POLICY_EV_RETURN:
+		over_return(t, &ev->ret);
+		break;
+	case POLICY_EV_READS:
+		NUMBER(t, ev->reads.pid);
+		text(t, ev->reads.node, sizeof(ev->reads.node));
+		NUMBER(t, ev->reads.bytes);
+		NUMBER(t, ev->reads.opens);
+		break;
+	case POLICY_EV_PROGRAM:
+		over_program(t, &ev->program);
+		break;
+	case POLICY_EV_MOVE_TIME:
+		text(t, ev->move_time.name, sizeof(ev->move_time.name));
+		NUMBER(t, ev->move_time.us);
+		NUMBER(t, ev->move_time.bytes);
+		break;
+	case POLICY_EV_CHECKPOINT:
+		NUMBER(t, ev->checkpoint.pid);
+		flag(t, &ev->checkpoint.is_wanted);
 		break;
 	case POLICY_EV_SPEED:
 		text(t, ev->speed.name, sizeof(ev->speed.name));
@@ -309,6 +462,17 @@ static void over_action(struct tape *t, struct policy_action *a)
 	case POLICY_DO_PLACE:
 		NUMBER(t, a->place.token);
 		text(t, a->place.to, sizeof(a->place.to));
+		break;
+	case POLICY_DO_START:
+	case POLICY_DO_REFUSE:
+	case POLICY_DO_PAUSE:
+	case POLICY_DO_CHECKPOINT:
+		NUMBER(t, a->job.pid);
+		NUMBER(t, a->job.why);
+		NUMBER(t, a->job.value);
+		break;
+	case POLICY_DO_RESERVE:
+		over_reservation(t, &a->reservation);
 		break;
 	case POLICY_DO_EXPELLED:
 	case POLICY_DO__MAX:
@@ -393,18 +557,19 @@ void policy_record_head(uint8_t ret[POLICY_RECORD_HEAD])
 
 int policy_record_check_head(const uint8_t *bytes, size_t n)
 {
-	uint8_t want[POLICY_RECORD_HEAD];
+	struct tape t = {.bytes = (uint8_t *)(uintptr_t)bytes, .at = sizeof(magic), .n = n}; /* only read */
+	uint64_t version;
 
-	policy_record_head(want);
 	if (n < POLICY_RECORD_HEAD || memcmp(bytes, magic, sizeof(magic)) != 0)
 		return -EBADMSG;
-	return memcmp(bytes, want, sizeof(want)) != 0 ? -EPROTONOSUPPORT : 0;
+	version = number(&t, 0, 4);
+	return version >= POLICY_RECORD_OLDEST && version <= POLICY_RECORD_VERSION ? (int)version : -EPROTONOSUPPORT;
 }
 
 /* A record is a u32 length and so many bytes. */
 size_t policy_record_put(struct policy_record *r, uint8_t *bytes, size_t cap)
 {
-	struct tape t = {.bytes = bytes, .at = 4, .n = cap, .writing = true};
+	struct tape t = {.bytes = bytes, .at = 4, .n = cap, .writing = true, .version = POLICY_RECORD_VERSION};
 	size_t end;
 
 	if (cap < 4)
@@ -418,9 +583,9 @@ size_t policy_record_put(struct policy_record *r, uint8_t *bytes, size_t cap)
 	return end;
 }
 
-int policy_record_get(const uint8_t *bytes, size_t n, struct policy_record *ret, size_t *ret_used)
+int policy_record_get(const uint8_t *bytes, size_t n, int version, struct policy_record *ret, size_t *ret_used)
 {
-	struct tape t = {.bytes = (uint8_t *)(uintptr_t)bytes, .n = n}; /* only read */
+	struct tape t = {.bytes = (uint8_t *)(uintptr_t)bytes, .n = n, .version = (uint32_t)version}; /* only read */
 	uint64_t length = number(&t, 0, 4);
 
 	if (t.bad)

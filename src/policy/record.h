@@ -9,7 +9,8 @@
 
 #include "policy.h"
 
-#define POLICY_RECORD_VERSION 3
+#define POLICY_RECORD_VERSION 4
+#define POLICY_RECORD_OLDEST 3 /* that can be read */
 #define POLICY_RECORD_HEAD 12 /* bytes at the beginning of a recording: 8 of magic, the version */
 #define POLICY_RECORD_MAX 20000 /* bytes of one record */
 
@@ -35,11 +36,12 @@ struct policy_record {
 /* The digest of a window: names, incarnations, seqs and ages, in their order. */
 uint64_t policy_record_window(const struct policy_node *const *window, unsigned n);
 void policy_record_head(uint8_t ret[POLICY_RECORD_HEAD]);
-/* -EBADMSG: no recording; -EPROTONOSUPPORT: of another version. */
+/* Returns the version. -EBADMSG: no recording; -EPROTONOSUPPORT: of another version. */
 int policy_record_check_head(const uint8_t *bytes, size_t n) _must_check_;
 /* Writes the record, which is not changed; bytes used. 0: no room, or it is no good record. */
 size_t policy_record_put(struct policy_record *r, uint8_t *bytes, size_t cap);
 /* Reads one; *ret_used tells how many bytes it had. -EAGAIN: it is cut off; -EBADMSG. */
-int policy_record_get(const uint8_t *bytes, size_t n, struct policy_record *ret, size_t *ret_used) _must_check_;
+int policy_record_get(const uint8_t *bytes, size_t n, int version, struct policy_record *ret,
+		      size_t *ret_used) _must_check_;
 
 #endif

@@ -48,7 +48,7 @@ static void why_not_chosen(struct policy *p, const struct here *here, const stru
 		add(l, POLICY_WHY_NOT_CHOSEN, p->proc[best].last.id.pid, 0, p->node[slot].name);
 }
 
-static void why_nodes(struct policy *p, const struct here *here, const struct proc *pr, bool relaxed, struct list *l)
+static void why_nodes(struct policy *p, const struct here *here, const struct proc *pr, struct list *l)
 {
 	uint32_t home = proc_home_slot(p, pr), i;
 	bool chosen_asked = false;
@@ -57,15 +57,12 @@ static void why_nodes(struct policy *p, const struct here *here, const struct pr
 	for (i = 0; i < p->nodes.high; i++) {
 		const struct hot *h = &p->hot[i];
 
-		if (!p->pulse[i].used || (relaxed && i != home))
+		if (!p->pulse[i].used)
 			continue;
-		if (relaxed)
-			judge_return(p, here, pr, h, &v);
-		else
-			judge(p, here, pr, h, i == home, &v);
+		judge(p, here, pr, h, i == home, &v);
 		add(l, v.why, v.value, v.threshold, p->node[i].name);
 		/* asking costs a look at every process, so the first node that would do stands for all */
-		if (v.why == POLICY_WHY_NONE && !chosen_asked && !relaxed) {
+		if (v.why == POLICY_WHY_NONE && !chosen_asked) {
 			why_not_chosen(p, here, pr, i, l);
 			chosen_asked = true;
 		}
@@ -91,7 +88,8 @@ int policy_why(const struct policy *cp, const struct policy_id *id, struct polic
 	if (relaxed)
 		add(&l, POLICY_WHY_LOW_LOAD, here.load,
 		    policy_load(load_threshold(p, p->self.cpus_milli), p->self.cpus_milli, p->self.speed), "");
-	why_nodes(p, &here, pr, relaxed && pr->home_hash, &l);
+	if (!relaxed || !pr->home_hash)
+		why_nodes(p, &here, pr, &l);
 	return (int)l.n;
 }
 

@@ -11,12 +11,11 @@
 #include "internal.h"
 
 #define DAEMON_NODES 1024 /* as src/node/balance/policy.c has them */
-#define DAEMON_PROCESSES 2048
+#define DAEMON_PROCESSES 32768
 #define NODE_BYTES 450 /* of a policy, for each known node; see policy.h */
 #define PROCESS_BYTES 260
 #define NODES_ROOM (2ULL << 30)
 #define PROCESSES_ROOM (1ULL << 30)
-#define PLACE_BYTES (16ULL << 20) /* a program that has only begun */
 
 /* A daemon knows the round trip of each node that it has a connection to. */
 static void tell_trip(struct sim *s, uint32_t node, const char *of)
@@ -37,6 +36,7 @@ void step(struct sim *s, uint32_t node, struct policy_event *ev, struct policy_a
 		act->n = 0;
 	else if (ev->type == POLICY_EV_ENTRY && ev->direct && number(&s->sc.model.trip_us) > 0)
 		tell_trip(s, node, ev->entry.name);
+	home_schedule(s, node);
 }
 
 static uint32_t limit(uint64_t want, uint64_t daemon, uint64_t room, uint32_t bytes, uint32_t n)
@@ -49,7 +49,6 @@ static uint32_t limit(uint64_t want, uint64_t daemon, uint64_t room, uint32_t by
 int daemon_start(struct sim *s, uint32_t node)
 {
 	struct node *n = &s->nodes[node];
-	struct policy_event stay = {.type = POLICY_EV_ADMIN};
 	struct policy_limits lim;
 	struct policy_config c = {.params = s->sc.params,
 				  .port = n->entry.port,
@@ -57,7 +56,7 @@ int daemon_start(struct sim *s, uint32_t node)
 				  .cpus_milli = n->cpus_milli,
 				  .speed = n->speed,
 				  .mem_total = n->mem_total,
-				  .mem_free = n->mem_total};
+				  .mem_free = n->mem_total > n->mem_used ? n->mem_total - n->mem_used : 0};
 	struct luck l = luck_of(s->seed, 1000000ULL * n->run + node);
 	int r;
 
@@ -66,6 +65,8 @@ int daemon_start(struct sim *s, uint32_t node)
 		s->known = s->n - 1;
 	s->n_processes = limit((uint64_t)number(&s->sc.model.processes), DAEMON_PROCESSES, PROCESSES_ROOM,
 			       PROCESS_BYTES, s->n);
+	if (!number(&s->sc.model.processes) && s->n_processes > s->n_jobs + 16)
+		s->n_processes = s->n_jobs + 16;
 	lim = (struct policy_limits){.nodes = s->known + 2, .processes = s->n_processes};
 	c.seed = luck_next(&l);
 	memcpy(c.name, n->entry.name, sizeof(c.name));
@@ -74,10 +75,7 @@ int daemon_start(struct sim *s, uint32_t node)
 	r = policy_new(&lim, &c, s->now, &n->policy);
 	if (r < 0)
 		return r;
-	if (!s->how->moves) {
-		stay.admin.op = POLICY_ADMIN_STAY;
-		step(s, node, &stay, &s->spare);
-	}
+	n->round_ns = 0;
 	n->sampled_ns = n->last_ns = s->now;
 	put(s, s->now + n->phase_ns, (struct event){.type = EV_SECOND, .a = node, .b = n->run});
 	return 0;
@@ -137,19 +135,46 @@ void daemon_join(struct sim *s, uint32_t node)
 	}
 }
 
-/* ---- once a second ------------------------------------------------------------------------------------------- */
-
-void daemon_gone(struct sim *s, uint32_t node, uint32_t job)
+/* The state directory has the addresses of the other nodes. */
+void daemon_restart(struct sim *s, uint32_t node)
 {
-	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .id = id_of(s, job, node)};
 	struct node *n = &s->nodes[node];
 
 	if (!n->policy)
 		return;
-	if (s->jobs[job].home != node) {
-		step_and_act(s, node, &ev);
+	node_advance(s, node);
+	policy_free(take_ptr(n->policy));
+	if (daemon_start(s, node) < 0) {
+		s->error = -ENOMEM;
 		return;
 	}
+	for (uint32_t other = 0; other < s->n; other++) {
+		if (other != node && s->nodes[other].policy) {
+			introduce(s, node, other);
+			introduce(s, other, node);
+		}
+	}
+	home_restart(s, node);
+}
+
+/* ---- once a second ------------------------------------------------------------------------------------------- */
+
+void daemon_guest_gone(struct sim *s, uint32_t node, uint32_t job, uint64_t mig)
+{
+	step_and_act(s, node, &(struct policy_event){.type = POLICY_EV_PROCESS_GONE, .id = id_of(s, job, node)});
+	step_and_act(s, node, &(struct policy_event){.type = POLICY_EV_GUEST_DONE, .guest.mig = mig});
+}
+
+void daemon_gone(struct sim *s, uint32_t node, uint32_t job)
+{
+	struct node *n = &s->nodes[node];
+
+	if (s->jobs[job].home != node && n->policy)
+		daemon_guest_gone(s, node, job, s->jobs[job].mig);
+	if (s->jobs[job].home != node && s->nodes[s->jobs[job].home].policy)
+		home_ended_away(s, job);
+	if (s->jobs[job].home != node || !n->policy)
+		return;
 	if (n->n_gone == n->cap_gone) {
 		uint64_t cap = n->cap_gone ? 2 * n->cap_gone : 8, *more = realloc(n->gone, cap * sizeof(*more));
 
@@ -163,7 +188,7 @@ void daemon_gone(struct sim *s, uint32_t node, uint32_t job)
 	n->gone[n->n_gone++] = job;
 }
 
-static void tell_gone(struct sim *s, uint32_t node)
+void daemon_tell_gone(struct sim *s, uint32_t node)
 {
 	struct node *n = &s->nodes[node];
 
@@ -205,12 +230,11 @@ static void measure(struct sim *s, uint32_t node, uint32_t job, double dt)
 	struct policy_event ev = {.type = POLICY_EV_PROCESS};
 	struct job *j = &s->jobs[job];
 	struct policy_process *p = &ev.process;
-	bool streams = j->home == node && policy_streams(&s->sc.params, (uint64_t)j->stream);
 
-	if (j->state == JOB_RUNS && (j->measured || j->home != node)) {
+	if (j->state == JOB_RUNS && j->home != node) {
 		p->id = id_of(s, job, node);
-		p->flags = POLICY_PROC_FAMILY | (j->home != node ? POLICY_PROC_CHOSEN : 0) |
-			   (j->asking ? POLICY_PROC_BUSY : 0) | (streams ? POLICY_PROC_STREAMS : 0);
+		p->flags = POLICY_PROC_FAMILY | POLICY_PROC_CHOSEN | (j->asking ? POLICY_PROC_BUSY : 0) |
+			   (s->how->moves ? 0 : POLICY_PROC_PINNED);
 		p->cpu_milli = (uint32_t)(j->cpu_area / dt * 1000 + 0.5);
 		p->demand_milli = (uint32_t)(j->run_area / dt * 1000 + 0.5);
 		p->cpu_age_us = (uint64_t)(j->cpu_s * 1e6);
@@ -218,9 +242,6 @@ static void measure(struct sim *s, uint32_t node, uint32_t job, double dt)
 		p->arrived_ns = j->came_ns;
 		p->calls = calls_of(s, j, dt);
 		step(s, node, &ev, &s->spare);
-		ev = (struct policy_event){.type = POLICY_EV_FLOW, .flow = {p->id, (uint32_t)(j->stream / 1024)}};
-		if (streams)
-			step(s, node, &ev, &s->spare);
 	}
 	j->measured = true;
 	j->run_area = j->cpu_area = j->work_area = 0;
@@ -238,45 +259,49 @@ static void moved_not(struct sim *s, uint32_t node, const struct policy_action *
 
 static void do_move(struct sim *s, uint32_t node, const struct policy_action *a)
 {
-	uint64_t job = (uint64_t)a->move.id.pid - 1;
-	uint32_t to = node_of(s, a->move.to);
+	uint32_t job = (uint32_t)a->move.id.pid - 1, to = a->move.home ? s->jobs[job].home : node_of(s, a->move.to);
+	struct job *j = &s->jobs[job];
+	bool is_thawed = j->state == JOB_ON_DISK && a->move.motive == POLICY_THAW;
+	bool may_move = (j->state == JOB_RUNS || is_thawed) && !j->asking && (j->node == node || j->home == node);
 
-	if (job >= s->n_jobs || s->jobs[job].state != JOB_RUNS || s->jobs[job].node != node || s->jobs[job].asking ||
-	    to == NOBODY || to == node) {
-		moved_not(s, node, a);
+	if (may_move && home_uses_disk(s, job, a))
 		return;
-	}
-	order_move(s, (uint32_t)job, node, to, a->move.motive == POLICY_BALANCE || a->move.motive == POLICY_GO_HOME,
-		   NULL);
+	j->is_known_confined |= j->is_confined && to == NOBODY;
+	if (may_move && to != NOBODY && (to != j->node || is_thawed))
+		order_move(s, job, node, to, a);
+	else
+		moved_not(s, node, a);
 }
 
-static void tell_or_ask(struct sim *s, uint32_t node, uint32_t to, unsigned ask)
+static void tell_or_ask(struct sim *s, uint32_t node, uint32_t to, const struct policy_actions *act, unsigned ask)
 {
-	const struct policy_node *question[2] = {s->act.window[0], ask ? s->act.asked[ask - 1] : NULL};
+	const struct policy_node *question[2] = {act->window[0], ask ? act->asked[ask - 1] : NULL};
 
 	if (ask)
 		gossip_to(s, node, to, question, 2, true);
 	else
-		gossip_to(s, node, to, s->act.window, s->act.n_window, false);
+		gossip_to(s, node, to, act->window, act->n_window, false);
 }
 
 void step_and_act(struct sim *s, uint32_t node, struct policy_event *ev)
 {
+	/* The compiler would clear these 12 kB for each event. */
+	struct policy_actions act __attribute__((uninitialized));
 	uint32_t to;
 	unsigned i;
 
-	step(s, node, ev, &s->act);
+	step(s, node, ev, &act);
 	if (ev->type == POLICY_EV_TICK)
-		notices_take(s, node, &s->act);
+		notices_take(s, node, &act);
 	/* the window belongs to the policy until its next step: gossip first, as the daemon does */
-	for (i = 0; i < s->act.n; i++)
-		if (s->act.a[i].type == POLICY_DO_GOSSIP && (to = node_of(s, s->act.a[i].node.name)) != NOBODY)
-			tell_or_ask(s, node, to, s->act.a[i].node.ask);
-	for (i = 0; i < s->act.n; i++) {
-		const struct policy_action *a = &s->act.a[i];
-
-		if (a->type == POLICY_DO_MOVE)
-			do_move(s, node, a);
+	for (i = 0; i < act.n; i++)
+		if (act.a[i].type == POLICY_DO_GOSSIP && (to = node_of(s, act.a[i].node.name)) != NOBODY)
+			tell_or_ask(s, node, to, &act, act.a[i].node.ask);
+	for (i = 0; i < act.n; i++) {
+		if (act.a[i].type == POLICY_DO_MOVE)
+			do_move(s, node, &act.a[i]);
+		else
+			home_act(s, node, &act.a[i]);
 	}
 }
 
@@ -303,8 +328,9 @@ void on_second(struct sim *s, uint32_t node, uint32_t run)
 	if (dt <= 0)
 		return;
 	node_advance(s, node);
-	tell_gone(s, node);
+	daemon_tell_gone(s, node);
 	sample(s, node, dt);
+	home_second(s, node, dt);
 	for (i = 0; i < n->n_jobs; i++)
 		measure(s, node, n->jobs[i], dt);
 	n->sampled_ns = s->now;
@@ -331,24 +357,4 @@ void on_silent(struct sim *s, uint32_t from, uint32_t about)
 	memcpy(ev.peer.name, s->nodes[about].entry.name, sizeof(ev.peer.name));
 	step(s, from, &ev, &s->spare);
 	notices_take(s, from, &s->spare);
-}
-
-/* ---- placement ------------------------------------------------------------------------------------------------- */
-
-bool daemon_place(struct sim *s, uint32_t job)
-{
-	struct policy_event ev = {.type = POLICY_EV_BEGIN};
-	struct job *j = &s->jobs[job];
-	uint32_t to;
-
-	ev.place.token = job;
-	ev.place.bytes = PLACE_BYTES;
-	step(s, j->home, &ev, &s->spare);
-	if (s->spare.n != 1 || s->spare.a[0].type != POLICY_DO_PLACE)
-		return false;
-	to = node_of(s, s->spare.a[0].place.to);
-	if (to == NOBODY || to == j->home)
-		return false;
-	order_move(s, job, j->home, to, number(&s->sc.model.refusable) > 0.5, &s->spare.a[0]);
-	return true;
 }

@@ -43,6 +43,12 @@ enum event_type {
 	EV_SILENT, /* a: node that has sent; b: node that is dead */
 	EV_FAILURE, /* a: index of the section */
 	EV_LOOK, /* a measurement */
+	EV_ROUND, /* a: node; b: its incarnation */
+	EV_RESERVE, /* a: host; p: reservation */
+	EV_RESERVED, /* a: home; p: reservation */
+	EV_TURN, /* a: job; b: 1 if it starts, 0 if it is refused */
+	EV_PAUSE, /* a: job; b: 1 to pause it, 0 to let it go on */
+	EV_DISK, /* a: job; b: 1 if it has been frozen, 0 if it has been thawed */
 };
 
 struct event {
@@ -64,19 +70,30 @@ void queue_release(struct queue *q);
 
 /* ---- the run ---- */
 
-enum job_state { JOB_TO_COME, JOB_RUNS, JOB_FROZEN, JOB_ENDED, JOB_LOST };
+/* JOB_FROZEN is the stop during a move. The last three states are final. */
+enum job_state { JOB_TO_COME, JOB_QUEUED, JOB_RUNS, JOB_FROZEN, JOB_ON_DISK, JOB_ENDED, JOB_LOST, JOB_REFUSED };
 
+/* One process. The tasks of a job follow their root in the array. */
 struct job {
 	enum job_state state;
 	bool asking; /* an offer of it is under way */
 	bool measured; /* was there at the last sample of its node */
 	uint32_t home, node, slot; /* slot: place in the node's list */
 	uint32_t moves, placed, user;
-	unsigned turned_away; /* places that would not have it, before it had one */
+	uint32_t section, root, next_own; /* The last links the processes of one home. */
+	uint32_t tasks, parallel, started_tasks, ended_tasks; /* of a root, which starts them after its own work */
+	uint32_t threads, declared_cpus;
+	uint64_t declared_bytes, full_rss;
+	double growth; /* bytes for each second of work, until it has full_rss */
+	bool waits, is_confined, is_known_confined, is_paused, is_known;
+	bool is_hidden; /* Home cannot count its calls. */
+	enum policy_arrival arrival;
+	double lost_s, away_work, charged_work; /* on hosts; for the last, home has paid */
 	double work, left; /* s of a standard CPU */
 	double stream; /* bytes for each second of work */
 	double calls, files; /* for each second of work: forwarded when it is away; answered by its host */
 	uint64_t rss, came_ns, begin_ns, end_ns; /* came: to its node; 0: it was started there */
+	uint64_t mig; /* of its last move */
 	uint64_t move_cost_ns, frozen_ns; /* of the last move; of all */
 	double cpu_s; /* CPU time used, on all nodes */
 	double rate, part, share; /* work done, part of the time runnable, and CPUs used, for each second from now on */
@@ -94,6 +111,9 @@ struct node {
 	uint32_t generation;
 	uint64_t last_ns, sampled_ns, phase_ns, stepped_ns; /* stepped: last event that the policy was given */
 	double runnable;
+	uint32_t first_own;
+	uint64_t round_ns, port_free_ns;
+	bool is_in_round;
 	uint64_t *gone, n_gone, cap_gone; /* jobs that ended here, of which the policy has still to be told */
 	uint64_t died_ns, joined_ns, worked_ns; /* 0: not so far */
 	bool slow;
@@ -118,12 +138,17 @@ struct message {
 struct offer {
 	uint64_t mig, began_ns;
 	uint32_t job, from, to, from_run, to_run;
+	uint32_t orderer, orderer_run; /* the node whose planner has ordered the move */
+	enum policy_motive motive;
 	uint32_t demand_milli, from_load_milli;
-	bool placement, automatic, returning, accepted, delivered;
+	bool automatic, returning, accepted, delivered;
 };
 
 struct tally {
 	uint64_t ended, lost, placed, moves, wasted, refused, failed, bytes, suspicions, deaths, looks;
+	uint64_t not_started;
+	double fullest; /* part of its memory that any node has used */
+	uint64_t waste_ns, wasting_ns; /* see on_look() */
 	uint64_t well_suspected, seen_dead;
 	double first_s, half_s, all_s, buried_s; /* sums over the seen_dead deaths */
 	double age_average, age_greatest, node_seconds;
@@ -146,7 +171,7 @@ struct sim {
 	double *tree; /* of the least loaded node: tree.c */
 	uint32_t leaves;
 	uint64_t next_mig;
-	struct policy_actions act, spare;
+	struct policy_actions spare;
 	struct tally tally;
 	struct sim_point *points;
 	uint32_t n_points, cap_points;
@@ -163,7 +188,11 @@ static inline double number(const struct sim_value *v)
 	return v->p[0].low;
 }
 
-void job_lost(struct sim *s, uint32_t job);
+void job_drop(struct sim *s, uint32_t job, enum job_state state); /* with all its tasks, and its root */
+static inline bool job_computes(const struct job *j)
+{
+	return j->state == JOB_RUNS && !j->is_paused && !j->started_tasks;
+}
 
 /* jobs.c: everything that is drawn before the run */
 void scenario_draw(struct sim_scenario *s, uint64_t seed);
@@ -173,22 +202,40 @@ int jobs_make(struct sim *s, struct err *e);
 /* machine.c: processors and memory */
 void node_advance(struct sim *s, uint32_t node);
 void node_rates(struct sim *s, uint32_t node); /* after each change of what runs there; advance first */
+void node_charge(struct sim *s, uint32_t node, double cpu_s); /* Helpers have used this much CPU time there. */
 void job_put(struct sim *s, uint32_t job, uint32_t node); /* begins to run there */
 void job_remove(struct sim *s, uint32_t job); /* from its node's list */
 void job_freeze(struct sim *s, uint32_t job, bool frozen);
-void job_ends(struct sim *s, uint32_t job);
 void on_end(struct sim *s, uint32_t node, uint32_t generation);
 
 /* daemon.c: each node's daemon, around its policy */
 int daemon_start(struct sim *s, uint32_t node);
 void daemons_meet(struct sim *s); /* all know each other */
 void daemon_join(struct sim *s, uint32_t node);
+void daemon_guest_gone(struct sim *s, uint32_t node, uint32_t job, uint64_t mig);
 void daemon_gone(struct sim *s, uint32_t node, uint32_t job); /* the job ended there */
-bool daemon_place(struct sim *s, uint32_t job); /* true: it has begun at home and may be on its way */
+void daemon_tell_gone(struct sim *s, uint32_t node);
+void daemon_restart(struct sim *s, uint32_t node);
 void step_and_act(struct sim *s, uint32_t node, struct policy_event *ev); /* for what may bring gossip or moves */
 void on_second(struct sim *s, uint32_t node, uint32_t run);
 void on_tick(struct sim *s, uint32_t node, uint32_t run);
 void on_silent(struct sim *s, uint32_t from, uint32_t about);
+
+/* home.c: what a daemon does for its own jobs */
+void home_add(struct sim *s, uint32_t job); /* It arrives, or its root starts it. */
+void home_report(struct sim *s, uint32_t job);
+void home_ended_away(struct sim *s, uint32_t job);
+void home_tell_memory(struct sim *s, uint32_t node);
+void home_second(struct sim *s, uint32_t node, double dt);
+void home_schedule(struct sim *s, uint32_t node); /* after each step */
+void home_restart(struct sim *s, uint32_t node);
+void home_act(struct sim *s, uint32_t node, const struct policy_action *a);
+bool home_uses_disk(struct sim *s, uint32_t job, const struct policy_action *a); /* true: it has begun such a move */
+void on_round(struct sim *s, uint32_t node, uint32_t run);
+void on_reservation(struct sim *s, uint32_t node, struct policy_reservation *r, bool is_answer);
+void on_turn(struct sim *s, uint32_t job, bool starts);
+void on_pause(struct sim *s, uint32_t job, bool is_paused);
+void on_disk_done(struct sim *s, uint32_t job, bool freezes);
 
 /* notices.c: who holds whom for gone */
 void notices_begin(struct sim *s, uint32_t node); /* it dies */
@@ -200,8 +247,7 @@ uint64_t stall(struct sim *s, uint32_t node); /* by which the next second of its
 void gossip_to(struct sim *s, uint32_t from, uint32_t to, const struct policy_node *const *window, unsigned n,
 	       bool wants_answer);
 void on_gossip(struct sim *s, struct message *m);
-void order_move(struct sim *s, uint32_t job, uint32_t from, uint32_t to, bool automatic,
-		const struct policy_action *placement); /* NULL: it runs already */
+void order_move(struct sim *s, uint32_t job, uint32_t orderer, uint32_t to, const struct policy_action *a);
 void on_offer(struct sim *s, struct offer *o);
 void on_answer(struct sim *s, struct offer *o);
 void on_came(struct sim *s, struct offer *o);
@@ -214,7 +260,7 @@ void step(struct sim *s, uint32_t node, struct policy_event *ev, struct policy_a
 int tree_make(struct sim *s);
 void tree_update(struct sim *s, uint32_t node);
 uint32_t tree_least(const struct sim *s);
-void on_arrive(struct sim *s, uint32_t job);
+void job_arrives(struct sim *s, uint32_t job); /* or its root starts it */
 void on_begin(struct sim *s, uint32_t job);
 double bound_slowdown(const struct sim *s);
 

@@ -12,6 +12,7 @@
 
 #define NODES_MAX 100000
 #define JOBS_MAX 20000000
+#define FIRST_BYTES (2ULL << 20) /* of a program that has only started */
 
 enum purpose { FOR_SCENARIO = 1, FOR_NODES, FOR_JOBS };
 
@@ -55,6 +56,7 @@ static void node_make(struct node *n, uint32_t i, const struct sim_section_nodes
 	n->speed = (uint32_t)(speed + 0.5);
 	n->mem_total = (uint64_t)memory;
 	n->up = true;
+	n->first_own = NOBODY;
 	n->phase_ns = luck_next(l) % SECOND;
 	if (!n->cpus_milli)
 		n->cpus_milli = 1;
@@ -78,12 +80,13 @@ static int events_check(struct sim *s, struct err *e)
 
 	for (i = 0; i < s->sc.n_event; i++) {
 		const struct sim_section_event *ev = &s->sc.event[i];
-		uint32_t node = whole(number(&ev->die) > 0 ? &ev->die : &ev->join);
+		uint32_t node = whole(&ev->die) + whole(&ev->join) + whole(&ev->restart);
 		bool first = true;
 
-		if (!node || (number(&ev->die) > 0 && number(&ev->join) > 0))
-			return err_set(e, -EINVAL, "[event] %u needs either die or join, with a node from 1 to %u",
-				       i + 1, s->n);
+		if (!node || (node != whole(&ev->die) && node != whole(&ev->join) && node != whole(&ev->restart)))
+			return err_set(e, -EINVAL,
+				       "[event] %u needs one of die, join and restart, with a node from 1 to %u", i + 1,
+				       s->n);
 		if (node > s->n)
 			return err_set(e, -EINVAL, "[event] %u is about node %u, but there are %u", i + 1, node, s->n);
 		for (k = 0; k < s->sc.n_event; k++)
@@ -132,8 +135,8 @@ int nodes_make(struct sim *s, struct err *e)
 
 /* ---- jobs -------------------------------------------------------------------------------------------------- */
 
-static int job_add(struct sim *s, uint32_t *cap, const struct sim_section_jobs *g, double at_s, uint32_t home,
-		   struct luck *l, struct err *e)
+static int process_add(struct sim *s, uint32_t *cap, const struct sim_section_jobs *g, double at_s, uint32_t home,
+		       struct luck *l, struct err *e)
 {
 	struct job *more;
 
@@ -146,19 +149,58 @@ static int job_add(struct sim *s, uint32_t *cap, const struct sim_section_jobs *
 			return err_set(e, -ENOMEM, "out of memory");
 		s->jobs = more;
 	}
-	if (g->home.word == SIM_ANY)
-		home = luck_below(l, s->n);
 	s->jobs[s->n_jobs] = (struct job){.home = home,
 					  .node = home,
 					  .user = whole(&g->user),
 					  .begin_ns = s->zero + ns_of(at_s),
 					  .work = fmax(luck_draw(l, &g->work), 1e-6),
-					  .rss = (uint64_t)luck_draw(l, &g->memory),
+					  .full_rss = (uint64_t)luck_draw(l, &g->memory),
 					  .calls = luck_draw(l, &g->calls),
 					  .files = luck_draw(l, &g->files),
 					  .stream = luck_draw(l, &g->stream)};
-	s->jobs[s->n_jobs].left = s->jobs[s->n_jobs].work;
-	s->n_jobs++;
+	more = &s->jobs[s->n_jobs++];
+	more->left = more->work;
+	more->rss = more->full_rss < FIRST_BYTES ? more->full_rss : FIRST_BYTES;
+	more->growth = luck_draw(l, &g->growth);
+	more->threads = (uint32_t)fmax(luck_draw(l, &g->threads) + 0.5, 1);
+	more->section = (uint32_t)(g - s->sc.jobs);
+	more->is_hidden = whole(&g->hidden);
+	return 0;
+}
+
+/* Until the jobs are sorted, `root` is a process's distance from its root. */
+static int job_add(struct sim *s, uint32_t *cap, const struct sim_section_jobs *g, double at_s, uint32_t home,
+		   struct luck *l, struct err *e)
+{
+	double percent = number(&g->confined_percent);
+	bool is_confined = percent > 0 && luck_part(l) * 100 < percent;
+	uint32_t first = s->n_jobs, tasks = whole(&g->tasks);
+	uint64_t largest = 0;
+	struct job *root;
+
+	if (g->home.word == SIM_ANY)
+		home = luck_below(l, s->n);
+	for (uint32_t i = 0; i <= tasks; i++) {
+		if (process_add(s, cap, g, at_s, home, l, e) < 0)
+			return e->code;
+		s->jobs[first + i].root = i;
+		s->jobs[first + i].is_confined = is_confined;
+		if ((i || !tasks) && s->jobs[first + i].full_rss > largest)
+			largest = s->jobs[first + i].full_rss;
+	}
+	root = &s->jobs[first];
+	root->waits = whole(&g->waits);
+	root->declared_cpus = whole(&g->cpus);
+	if (tasks) {
+		root->tasks = tasks;
+		root->parallel = whole(&g->parallel) < tasks ? whole(&g->parallel) : tasks;
+		root->work = root->left = luck_draw(l, &g->serial);
+		root->full_rss = root->rss;
+		root->calls = root->files = root->stream = 0;
+		root->threads = 1;
+		largest = root->rss + largest * root->parallel;
+	}
+	root->declared_bytes = (uint64_t)((double)largest * number(&g->declared_percent) / 100);
 	return 0;
 }
 
@@ -225,8 +267,10 @@ static int sort_jobs(struct sim *s)
 	for (i = 0; i < s->n_jobs; i++)
 		order[i] = (struct order){s->jobs[i].begin_ns, i};
 	qsort(order, s->n_jobs, sizeof(*order), by_time);
-	for (i = 0; i < s->n_jobs; i++)
+	for (i = 0; i < s->n_jobs; i++) {
 		sorted[i] = s->jobs[order[i].index];
+		sorted[i].root = i - sorted[i].root;
+	}
 	free(s->jobs);
 	s->jobs = sorted;
 	return 0;

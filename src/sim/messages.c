@@ -173,11 +173,16 @@ static void order_noted(struct sim *s, uint32_t to)
 	}
 }
 
-void order_move(struct sim *s, uint32_t job, uint32_t from, uint32_t to, bool automatic,
-		const struct policy_action *placement)
+static bool is_for_speed(enum policy_motive motive)
+{
+	return motive == POLICY_BALANCE || motive == POLICY_GO_HOME || motive == POLICY_LAUNCH || motive == POLICY_UNDO;
+}
+
+void order_move(struct sim *s, uint32_t job, uint32_t orderer, uint32_t to, const struct policy_action *a)
 {
 	struct offer *o = calloc(1, sizeof(*o));
 	struct job *j = &s->jobs[job];
+	bool may_be_refused = a->move.motive != POLICY_LAUNCH || number(&s->sc.model.refusable) > 0.5;
 
 	if (!o) {
 		s->error = -ENOMEM;
@@ -186,18 +191,18 @@ void order_move(struct sim *s, uint32_t job, uint32_t from, uint32_t to, bool au
 	*o = (struct offer){.mig = ++s->next_mig,
 			    .began_ns = s->now,
 			    .job = job,
-			    .from = from,
+			    .from = j->node,
 			    .to = to,
-			    .from_run = s->nodes[from].run,
+			    .orderer = orderer,
+			    .from_run = s->nodes[j->node].run,
 			    .to_run = s->nodes[to].run,
-			    .demand_milli = 1000,
-			    .from_load_milli = placement ? placement->place.offer_milli
-							 : policy_offer_load(s->nodes[from].policy),
-			    .placement = placement,
-			    .automatic = automatic,
+			    .orderer_run = s->nodes[orderer].run,
+			    .motive = a->move.motive,
+			    .demand_milli = j->part > 0 ? (uint32_t)(j->part * 1000 + 0.5) : 1000,
+			    .from_load_milli = a->move.offer_milli ? a->move.offer_milli
+								   : policy_offer_load(s->nodes[j->node].policy),
+			    .automatic = is_for_speed(a->move.motive) && may_be_refused,
 			    .returning = to == j->home};
-	if (!placement && s->now > s->nodes[from].sampled_ns && j->part > 0)
-		o->demand_milli = (uint32_t)(j->part * 1000 + 0.5);
 	j->asking = true;
 	order_noted(s, to);
 	put(s, s->now + safe_delay(s), (struct event){.type = EV_OFFER, .p = o});
@@ -206,6 +211,9 @@ void order_move(struct sim *s, uint32_t job, uint32_t from, uint32_t to, bool au
 void on_offer(struct sim *s, struct offer *o)
 {
 	struct policy_event ev = {.type = POLICY_EV_GUEST_OFFER};
+	const struct job *j = &s->jobs[o->job];
+	const struct policy *home = s->nodes[j->home].policy;
+	uint64_t expected = home ? policy_task_bytes(home, o->job + 1) : 0;
 	bool refused_at_once = number(&s->sc.network.silence_ms) <= 0;
 
 	if (!s->nodes[o->to].up) {
@@ -219,11 +227,14 @@ void on_offer(struct sim *s, struct offer *o)
 	ev.offer.mig = o->mig;
 	memcpy(ev.offer.from, s->nodes[o->from].entry.name, sizeof(ev.offer.from));
 	ev.offer.from_load_milli = o->from_load_milli;
-	ev.offer.bytes = s->jobs[o->job].rss;
+	ev.offer.bytes = expected > j->rss ? expected : j->rss;
+	memcpy(ev.offer.home, s->nodes[j->home].entry.name, sizeof(ev.offer.home));
+	ev.offer.job = j->root + 1;
 	ev.offer.demand_milli = o->demand_milli;
 	ev.offer.features_ok = true;
 	ev.offer.automatic = o->automatic;
 	ev.offer.returning = o->returning;
+	home_tell_memory(s, o->to);
 	step(s, o->to, &ev, &s->spare);
 	o->accepted = s->spare.n == 1 && s->spare.a[0].type == POLICY_DO_ADMIT && s->spare.a[0].admit.accept;
 	put(s, s->now + safe_delay(s), (struct event){.type = EV_ANSWER, .p = o});
@@ -250,13 +261,14 @@ static void move_done(struct sim *s, const struct offer *o, bool ok, bool target
 {
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE};
 
-	if (!there_still(s, o->from, o->from_run) || o->placement)
+	home_report(s, o->job);
+	if (!there_still(s, o->orderer, o->orderer_run))
 		return;
-	ev.move.id = id_of(s, o->job, o->from);
+	ev.move.id = id_of(s, o->job, o->orderer);
 	memcpy(ev.move.to, s->nodes[o->to].entry.name, sizeof(ev.move.to));
 	ev.move.ok = ok;
 	ev.move.target_fault = target_fault;
-	step_and_act(s, o->from, &ev);
+	step_and_act(s, o->orderer, &ev);
 }
 
 static double move_seconds(const struct sim *s, const struct job *j)
@@ -277,31 +289,40 @@ static void tell_speed(struct sim *s, uint32_t node, uint32_t other)
 		step(s, node, &ev, &s->spare);
 }
 
+/* All moves of a home's processes pass its port, one after the other. */
+static uint64_t arrival_ns(struct sim *s, const struct job *j)
+{
+	struct node *home = &s->nodes[j->home];
+	uint64_t ns = s->now + ns_of(move_seconds(s, j)),
+		 wait_ns = home->port_free_ns > s->now ? home->port_free_ns - s->now : 0;
+
+	home->port_free_ns = s->now + wait_ns + ns_of((double)j->rss / (1 << 20) / number(&s->sc.model.bandwidth_mib));
+	return ns + wait_ns;
+}
+
 void on_answer(struct sim *s, struct offer *o)
 {
 	struct job *j = &s->jobs[o->job];
-	bool there = there_still(s, o->from, o->from_run) && j->state == JOB_RUNS && j->node == o->from;
-	double seconds = number(&s->sc.model.start_ms) * 1e-3;
+	bool there = there_still(s, o->orderer, o->orderer_run) && (j->state == JOB_RUNS || j->state == JOB_ON_DISK) &&
+		     j->node == o->from;
 
-	if (!o->accepted || !there) {
+	if (!o->accepted || !there || j->is_confined) {
 		if (o->delivered && !o->accepted)
 			s->tally.refused++;
 		else
 			s->tally.failed++;
 		j->asking = false;
+		j->is_known_confined |= j->is_confined && o->accepted;
 		if (o->accepted)
 			guest_done(s, o, false);
-		move_done(s, o, false, there && o->from == j->home);
-		if (o->placement && there && !o->accepted && ++j->turned_away < POLICY_PLACES)
-			(void)daemon_place(s, o->job);
+		move_done(s, o, false, there && o->from == j->home && !o->accepted);
 		free(o);
 		return;
 	}
-	if (!o->placement)
-		seconds = move_seconds(s, j);
-	job_freeze(s, o->job, true);
+	if (j->state == JOB_RUNS)
+		job_freeze(s, o->job, true);
 	o->began_ns = s->now;
-	put(s, s->now + ns_of(seconds), (struct event){.type = EV_CAME, .p = o});
+	put(s, arrival_ns(s, j), (struct event){.type = EV_CAME, .p = o});
 }
 
 /* Counts the move; the one before it was for nothing when this one comes so soon. */
@@ -310,7 +331,7 @@ static void note_move(struct sim *s, struct job *j, const struct offer *o)
 	uint64_t residence = s->sc.params.residence_ms * MSEC;
 
 	j->frozen_ns += s->now - o->began_ns;
-	if (o->placement) {
+	if (!j->placed && !j->moves && (o->motive == POLICY_LAUNCH || o->motive == POLICY_ROOM)) {
 		s->tally.placed++;
 		j->placed++;
 		return;
@@ -322,31 +343,58 @@ static void note_move(struct sim *s, struct job *j, const struct offer *o)
 	s->tally.moves++;
 }
 
+static void tell_time(struct sim *s, const struct offer *o, const struct job *j)
+{
+	struct policy_event ev = {.type = POLICY_EV_MOVE_TIME, .move_time.us = (s->now - o->began_ns) / 1000};
+
+	ev.move_time.bytes = j->rss;
+	memcpy(ev.move_time.name, s->nodes[o->to].entry.name, sizeof(ev.move_time.name));
+	step(s, j->home, &ev, &s->spare);
+}
+
+static void arrive(struct sim *s, struct offer *o)
+{
+	struct job *j = &s->jobs[o->job];
+	uint64_t earlier_mig = j->mig;
+	double us = number(&s->sc.model.move_ms) * 1000 + (double)j->rss / (1 << 20) * number(&s->sc.model.carry_us);
+
+	note_move(s, j, o);
+	if (j->state != JOB_ON_DISK)
+		job_remove(s, o->job);
+	node_charge(s, j->home, us / 2 * 1e-6);
+	j->is_paused = false;
+	job_put(s, o->job, o->to);
+	j->came_ns = s->now;
+	j->mig = o->mig;
+	j->arrival = is_for_speed(o->motive) || o->motive == POLICY_STAND_IN ? POLICY_ARRIVED_FOR_SPEED
+									     : POLICY_ARRIVED_OTHERWISE;
+	guest_done(s, o, true);
+	move_done(s, o, true, false);
+	if (o->from != j->home && s->nodes[o->from].policy)
+		daemon_guest_gone(s, o->from, o->job, earlier_mig);
+	if (o->from == j->home)
+		tell_time(s, o, j);
+	if (j->rss > MEASURED_BYTES) {
+		tell_speed(s, o->from, o->to);
+		tell_speed(s, o->to, o->from);
+	}
+}
+
 void on_came(struct sim *s, struct offer *o)
 {
 	struct job *j = &s->jobs[o->job];
 
 	j->asking = false;
-	if (j->state != JOB_FROZEN) { /* lost meanwhile, with its home or its source */
+	if (j->state >= JOB_ENDED) { /* lost meanwhile, with its home or its source */
 		guest_done(s, o, false);
 		move_done(s, o, false, false);
 	} else if (!there_still(s, o->to, o->to_run)) {
 		s->tally.failed++;
-		job_freeze(s, o->job, false);
+		if (j->state == JOB_FROZEN)
+			job_freeze(s, o->job, false);
 		move_done(s, o, false, o->from == j->home);
 	} else {
-		note_move(s, j, o);
-		job_remove(s, o->job);
-		move_done(s, o, true, false);
-		if (o->placement && o->from == j->home)
-			daemon_gone(s, o->from, o->job);
-		job_put(s, o->job, o->to);
-		j->came_ns = s->now;
-		if (j->rss > MEASURED_BYTES && !o->placement) {
-			tell_speed(s, o->from, o->to);
-			tell_speed(s, o->to, o->from);
-		}
-		guest_done(s, o, true);
+		arrive(s, o);
 	}
 	free(o);
 }

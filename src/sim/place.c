@@ -111,7 +111,8 @@ static void begin_at(struct sim *s, uint32_t job, uint32_t node)
 {
 	struct job *j = &s->jobs[job];
 
-	if (node == j->home) {
+	if (node == j->home || j->is_confined) {
+		node = j->home;
 		job_put(s, job, node);
 		return;
 	}
@@ -135,32 +136,32 @@ void on_begin(struct sim *s, uint32_t job)
 	if (n->up)
 		job_put(s, job, s->jobs[job].node);
 	else
-		job_lost(s, job);
+		job_drop(s, job, JOB_LOST);
 }
 
-void on_arrive(struct sim *s, uint32_t job)
+void job_arrives(struct sim *s, uint32_t job)
 {
 	struct job *j = &s->jobs[job];
 
 	if (j->state != JOB_TO_COME) /* its home has died in this very moment */
 		return;
 	if (!s->nodes[j->home].up) {
-		job_lost(s, job);
+		job_drop(s, job, JOB_LOST);
 		return;
 	}
 	switch (s->how->place) {
 	case SIM_AT_HOME:
-		job_put(s, job, j->home);
+	case SIM_BY_POLICY:
+		if (sim_strategy_has_daemons(s->how))
+			home_add(s, job);
+		else
+			job_put(s, job, j->home);
 		break;
 	case SIM_ROUND_ROBIN:
 		begin_at(s, job, next_round(s));
 		break;
 	case SIM_LEAST_LOADED:
 		begin_at(s, job, tree_least(s));
-		break;
-	case SIM_BY_POLICY:
-		job_put(s, job, j->home);
-		(void)daemon_place(s, job);
 		break;
 	}
 }

@@ -46,6 +46,17 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_TRIP] = "round trip",
     [POLICY_EV_FLOW] = "flow",
     [POLICY_EV_BEGIN] = "new program",
+    [POLICY_EV_TASK] = "task",
+    [POLICY_EV_JOB] = "job",
+    [POLICY_EV_MEMORY] = "memory",
+    [POLICY_EV_PLAN] = "plan",
+    [POLICY_EV_RESERVE] = "reservation",
+    [POLICY_EV_RESERVED] = "reserved",
+    [POLICY_EV_RETURN] = "return",
+    [POLICY_EV_READS] = "reads",
+    [POLICY_EV_PROGRAM] = "program",
+    [POLICY_EV_MOVE_TIME] = "time of a move",
+    [POLICY_EV_CHECKPOINT] = "checkpoint",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {
@@ -58,6 +69,11 @@ static const char *const action_words[POLICY_DO__MAX] = {
     [POLICY_DO_NODE_DEAD] = "dead:",
     [POLICY_DO_NODE_FORGOTTEN] = "forgotten:",
     [POLICY_DO_EXPELLED] = "no guest is left",
+    [POLICY_DO_START] = "start job",
+    [POLICY_DO_REFUSE] = "refuse job",
+    [POLICY_DO_RESERVE] = "reserve on",
+    [POLICY_DO_PAUSE] = "pause or resume process",
+    [POLICY_DO_CHECKPOINT] = "checkpoint process",
 };
 
 /* A name from a recording may hold anything; only what a name may be is shown. */
@@ -87,6 +103,10 @@ static void action_text(const struct policy_record *r, unsigned i, char *buf, si
 			       (long long)a->admit.threshold);
 	else if (a->type == POLICY_DO_PLACE)
 		(void)snprintf(buf, cap, "place on %.40s", shown(a->place.to));
+	else if (a->type == POLICY_DO_RESERVE)
+		(void)snprintf(buf, cap, "%s %.40s", action_words[a->type], shown(a->reservation.node));
+	else if (a->type >= POLICY_DO_START)
+		(void)snprintf(buf, cap, "%s %lld", action_words[a->type], (long long)a->job.pid);
 	else if (a->type == POLICY_DO_EXPELLED)
 		(void)snprintf(buf, cap, "%s", action_words[a->type]);
 	else
@@ -185,11 +205,12 @@ static int replay(const uint8_t *bytes, size_t n, FILE *rewritten, struct sim_re
 	size_t at = POLICY_RECORD_HEAD, used;
 	uint64_t number = 0;
 	struct replay *p;
-	int r = policy_record_check_head(bytes, n);
+	int version = policy_record_check_head(bytes, n), r = version < 0 ? version : 0;
 
 	*ret = (struct sim_replay){.steps = 0};
 	if (r == -EPROTONOSUPPORT)
-		return err_set(e, r, "the recording has another version than %d", POLICY_RECORD_VERSION);
+		return err_set(e, r, "the recording has another version than %d to %d", POLICY_RECORD_OLDEST,
+			       POLICY_RECORD_VERSION);
 	if (r < 0)
 		return err_set(e, r, "it is no recording of godwitd --record");
 	p = calloc(1, sizeof(*p));
@@ -197,7 +218,7 @@ static int replay(const uint8_t *bytes, size_t n, FILE *rewritten, struct sim_re
 		return err_set(e, -ENOMEM, "out of memory");
 	p->rewritten = rewritten;
 	while (r == 0 && at < n) {
-		r = policy_record_get(bytes + at, n - at, &p->was, &used);
+		r = policy_record_get(bytes + at, n - at, version, &p->was, &used);
 		number++;
 		if (r == -EAGAIN) { /* the daemon was killed while it wrote */
 			ret->cut = true;

@@ -94,12 +94,41 @@ static void look_at_view(struct sim *s, uint32_t node)
 	s->tally.age_greatest += greatest / step_us;
 }
 
+/* A job could use an idle processor if it only computes, may move, fits there, and has much work left. */
+static bool would_gain(const struct job *j, const struct node *from, const struct node *to)
+{
+	bool is_plain = job_computes(j) && !j->is_confined && !j->calls && !j->stream && j->threads == 1;
+	bool fits = to->mem_used + j->full_rss + to->mem_total / 4 < to->mem_total && !j->declared_bytes;
+
+	return is_plain && fits && j->rate < 0.6 * to->one && j->left > 10 + (double)j->rss * 1e-7 &&
+	       from->runnable >= from->cpus_milli / 1000.0 + 1;
+}
+
+/* Nothing is wasted while the port of a job's home is busy. */
+static void look_for_waste(struct sim *s)
+{
+	const struct node *idle = NULL;
+	bool wastes = false;
+
+	for (const struct node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->up && n->n_jobs + 1 <= n->cpus_milli / 1000 && n->runnable + 1 <= n->cpus_milli / 1000.0)
+			idle = n;
+	for (const struct node *n = s->nodes; idle && !wastes && n < s->nodes + s->n; n++)
+		for (uint32_t i = 0; i < n->n_jobs && !wastes; i++)
+			wastes = s->nodes[s->jobs[n->jobs[i]].home].port_free_ns <= s->now &&
+				 would_gain(&s->jobs[n->jobs[i]], n, idle);
+	s->tally.wasting_ns = wastes ? s->tally.wasting_ns + SECOND : 0;
+	if (s->tally.wasting_ns > s->tally.waste_ns)
+		s->tally.waste_ns = s->tally.wasting_ns;
+}
+
 void on_look(struct sim *s)
 {
 	unsigned i;
 
 	put(s, s->now + SECOND, (struct event){.type = EV_LOOK});
 	look_at_loads(s);
+	look_for_waste(s);
 	s->tally.node_seconds += s->n_up;
 	if (!sim_strategy_has_daemons(s->how) || 2 * (s->now - s->zero) < s->arrivals_end - s->zero)
 		return; /* they have met only just now, so at first everything is fresh */
@@ -135,8 +164,8 @@ static int jobs_result(const struct sim *s, struct sim_result *r)
 		const struct job *j = &s->jobs[i];
 		double t = (double)(j->end_ns - j->begin_ns) * 1e-9;
 
-		r->unfinished += j->state != JOB_ENDED && j->state != JOB_LOST;
-		if (j->state != JOB_ENDED)
+		r->unfinished += j->state < JOB_ENDED;
+		if (j->state != JOB_ENDED || j->tasks)
 			continue;
 		r->slowdowns[r->n_slowdowns++] = t / j->work;
 		sum += t / j->work;
@@ -144,6 +173,9 @@ static int jobs_result(const struct sim *s, struct sim_result *r)
 		work += j->work;
 		frozen += (double)j->frozen_ns * 1e-9;
 	}
+	r->not_started = (double)s->tally.not_started;
+	r->fullest = s->tally.fullest * 100;
+	r->idle_s = (double)s->tally.waste_ns * 1e-9;
 	qsort(r->slowdowns, r->n_slowdowns, sizeof(*r->slowdowns), by_size);
 	for (i = 0; i < s->n; i++)
 		cap += s->nodes[i].cap;

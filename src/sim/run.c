@@ -19,18 +19,24 @@ void put(struct sim *s, uint64_t time, struct event e)
 	s->error = -ENOMEM;
 }
 
-void job_lost(struct sim *s, uint32_t job)
+void job_drop(struct sim *s, uint32_t job, enum job_state state)
 {
-	struct job *j = &s->jobs[job];
+	uint32_t root = s->jobs[job].root;
 
-	if (j->state == JOB_RUNS || j->state == JOB_FROZEN) {
-		job_remove(s, job);
-		if (s->nodes[j->node].up)
-			daemon_gone(s, j->node, job);
+	for (uint32_t i = root; i <= root + s->jobs[root].tasks; i++) {
+		struct job *j = &s->jobs[i];
+		enum job_state was = j->state;
+
+		if (was >= JOB_ENDED)
+			continue;
+		j->state = state;
+		if (was == JOB_RUNS || was == JOB_FROZEN)
+			job_remove(s, i);
+		if (was > JOB_QUEUED)
+			daemon_gone(s, was == JOB_ON_DISK ? j->home : j->node, i);
+		++*(state == JOB_LOST ? &s->tally.lost : &s->tally.not_started);
+		s->to_end--;
 	}
-	j->state = JOB_LOST;
-	s->tally.lost++;
-	s->to_end--;
 }
 
 /* ---- nodes come and go ----------------------------------------------------------------------------------------- */
@@ -47,17 +53,14 @@ static void node_dies(struct sim *s, uint32_t node)
 	n->died_ns = s->now;
 	n->awake_ns = 0;
 	notices_begin(s, node);
+	policy_free(take_ptr(n->policy));
 	for (i = 0; i < s->n_jobs; i++) {
 		struct job *j = &s->jobs[i];
-		bool here = j->state == JOB_RUNS || j->state == JOB_FROZEN;
+		bool is_here = (j->state == JOB_RUNS || j->state == JOB_FROZEN) && j->node == node;
 
-		if (here && (j->node == node || j->home == node))
-			job_lost(s, i);
-		else if (j->state == JOB_TO_COME && j->begin_ns <= s->now && j->home == node)
-			job_lost(s, i);
+		if (is_here || (j->state < JOB_ENDED && j->begin_ns <= s->now && j->home == node))
+			job_drop(s, i, JOB_LOST);
 	}
-	policy_free(n->policy);
-	n->policy = NULL;
 	n->n_gone = 0;
 	if (s->tree)
 		tree_update(s, node);
@@ -93,6 +96,8 @@ static void on_failure(struct sim *s, uint32_t i)
 		return;
 	if (number(&ev->die) > 0)
 		node_dies(s, (uint32_t)(number(&ev->die) + 0.5) - 1);
+	else if (number(&ev->restart) > 0)
+		daemon_restart(s, (uint32_t)(number(&ev->restart) + 0.5) - 1);
 	else
 		node_joins(s, (uint32_t)(number(&ev->join) + 0.5) - 1);
 }
@@ -101,11 +106,13 @@ static void on_failure(struct sim *s, uint32_t i)
 
 static void happen(struct sim *s, const struct event *e)
 {
+	uint32_t next = e->type == EV_ARRIVE ? e->a + 1 + s->jobs[e->a].tasks : 0;
+
 	switch (e->type) {
 	case EV_ARRIVE:
-		on_arrive(s, e->a);
-		if (e->a + 1 < s->n_jobs)
-			put(s, s->jobs[e->a + 1].begin_ns, (struct event){.type = EV_ARRIVE, .a = e->a + 1});
+		job_arrives(s, e->a);
+		if (next < s->n_jobs)
+			put(s, s->jobs[next].begin_ns, (struct event){.type = EV_ARRIVE, .a = next});
 		break;
 	case EV_BEGIN:
 		on_begin(s, e->a);
@@ -136,6 +143,22 @@ static void happen(struct sim *s, const struct event *e)
 		break;
 	case EV_FAILURE:
 		on_failure(s, e->a);
+		break;
+	case EV_ROUND:
+		on_round(s, e->a, e->b);
+		break;
+	case EV_RESERVE:
+	case EV_RESERVED:
+		on_reservation(s, e->a, e->p, e->type == EV_RESERVED);
+		break;
+	case EV_TURN:
+		on_turn(s, e->a, e->b);
+		break;
+	case EV_PAUSE:
+		on_pause(s, e->a, e->b);
+		break;
+	case EV_DISK:
+		on_disk_done(s, e->a, e->b);
 		break;
 	case EV_LOOK:
 		on_look(s);

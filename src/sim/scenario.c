@@ -286,8 +286,10 @@ static int check_whole(const struct sim_scenario *s, struct err *e)
 	if (!s->n_nodes)
 		return err_set(e, -EINVAL, "there is no section [nodes]");
 	for (i = 0; i < s->n_event; i++)
-		if ((s->event[i].die.p[0].low > 0) == (s->event[i].join.p[0].low > 0))
-			return err_set(e, -EINVAL, "[event] %u needs either die or join", i + 1);
+		if ((s->event[i].die.p[0].low > 0) + (s->event[i].join.p[0].low > 0) +
+			(s->event[i].restart.p[0].low > 0) !=
+		    1)
+			return err_set(e, -EINVAL, "[event] %u needs one of die, join and restart", i + 1);
 	return 0;
 }
 

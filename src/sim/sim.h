@@ -46,17 +46,18 @@ struct sim_section_nodes {
 	struct sim_value count, cpus, speed, memory;
 };
 struct sim_section_jobs {
-	struct sim_value arrive, home, from_s, until_s, user, work, memory, calls, files, stream;
+	struct sim_value arrive, home, from_s, until_s, user, work, memory, calls, files, stream, hidden, threads,
+	    growth, confined_percent, waits, declared_percent, cpus, tasks, parallel, serial;
 };
 struct sim_section_event {
-	struct sim_value at_s, die, join;
+	struct sim_value at_s, die, join, restart;
 };
 struct sim_section_network {
 	struct sim_value delay_ms, loss_percent, silence_ms, answer;
 };
 struct sim_section_model {
 	struct sim_value call_us, trip_us, wait_percent, carry_us, file_us, move_ms, bandwidth_mib, start_ms, refusable,
-	    thrash, known, processes, slow_percent, slow_s;
+	    thrash, known, processes, slow_percent, slow_s, home_percent;
 };
 
 #define SIM_USERS_MAX 64 /* who start jobs, from 1 on; 0: nobody's */

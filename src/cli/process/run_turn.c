@@ -1,21 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * See run_turn.h.
- * Promise: a job that has been told to wait keeps its place through a restart of the daemon, and never begins without
- * one. Must not: catch a signal, so that Ctrl-C ends a wait.
+ * Promise: a job that declares its needs or has been told to wait keeps its place through a restart of the daemon, and
+ * never begins without one. Must not: catch a signal, so that Ctrl-C ends a wait.
  */
 #include "run_turn.h"
 
 #include <errno.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "base/clock.h"
+#include "base/text.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
 #include "cli/core/reason.h"
 
-#define ANSWER_NS (5 * NSEC_PER_SEC)
+#define ANSWER_NS (5 * NSEC_PER_SEC) /* for a job that must not wait */
 #define BURST_NS (30 * NSEC_PER_SEC) /* the same for one of perhaps thousands that would fill the machine */
 #define NOTICE_NS (60 * NSEC_PER_SEC) /* three times what a daemon takes between two words to who waits */
 #define TURN_NS (90 * NSEC_PER_SEC) /* longer than a daemon lets anybody wait but for room */
@@ -26,7 +29,8 @@
 struct wait {
 	const struct cli *cx;
 	bool for_room; /* it has asked to */
-	bool queued, told; /* a daemon has said that it must wait for that; so have we */
+	bool may_wait; /* for other jobs to leave, or for room */
+	bool queued, told; /* it must not begin without a daemon's leave; its user knows that it waits */
 	uint64_t heard_ns;
 };
 
@@ -54,9 +58,19 @@ static bool has_place(const struct cli *cx)
 	return cli_given(cx, "node") || cli_given(cx, "home") || cli_given(cx, "pin");
 }
 
+/* The daemon needs these to see that two jobs may be waiting for each other. */
+static void add_pipe(json_t *params, const char *name, int fd)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode))
+		(void)json_object_set_new(params, name, json_integer((json_int_t)(st.st_ino & INT64_MAX)));
+}
+
 int run_turn_params(const struct cli *cx, json_t *params, struct err *e)
 {
 	bool queues = cli_given(cx, "queue") || cli_given(cx, "cpus"), now = cli_given(cx, "now");
+	_cleanup_free_ char *directory = getcwd(NULL, 0);
 	uint64_t memory = 0;
 	double cpus = 1;
 
@@ -72,6 +86,10 @@ int run_turn_params(const struct cli *cx, json_t *params, struct err *e)
 		return err_set(e, -EINVAL, "run: --memory needs a unit, as in 500M or 2G");
 	if (cpus != (double)(json_int_t)cpus)
 		return err_set(e, -EINVAL, "run: --cpus is a whole number");
+	add_pipe(params, "input_pipe", STDIN_FILENO);
+	add_pipe(params, "output_pipe", STDOUT_FILENO);
+	if (directory && strlen(directory) < PATH_MAX)
+		(void)json_object_set_new(params, "directory", json_string(text_repair(directory)));
 	if (memory)
 		(void)json_object_set_new(params, "memory", json_integer((json_int_t)memory));
 	if (queues)
@@ -107,7 +125,7 @@ static int ask(struct wait *w, json_t *params, json_t **ret, struct err *e)
 	if (r == 0)
 		r = client_send(&c, "Register", json_incref(params), w->for_room, e);
 	while (r == 0 && continues) {
-		uint64_t ns = w->queued ? NOTICE_NS : w->for_room ? BURST_NS : ANSWER_NS;
+		uint64_t ns = w->queued ? NOTICE_NS : w->may_wait ? BURST_NS : ANSWER_NS;
 
 		json_decref(take_ptr(*ret));
 		r = client_receive(&c, clock_mono_ns() + ns, ret, &continues, e);
@@ -122,8 +140,11 @@ int run_turn_await(const struct cli *cx, json_t *params, json_t **ret, struct er
 {
 	uint64_t since = clock_mono_ns();
 	struct wait w = {.cx = cx, .for_room = json_object_get(params, "wait"), .heard_ns = since};
+	bool has_needs = json_object_get(params, "memory") || json_object_get(params, "cpus");
 	int r;
 
+	w.may_wait = !json_object_get(params, "now") && !is_interactive_shell(cx);
+	w.queued = w.for_room && has_needs;
 	while ((r = ask(&w, params, ret, e)) < 0 || out_bool(*ret, "again")) {
 		if (r == -EREMOTEIO && e->reason == CLI_REASON_NODE_FULL)
 			return -ECANCELED;
@@ -133,6 +154,9 @@ int run_turn_await(const struct cli *cx, json_t *params, json_t **ret, struct er
 			(void)err_prefix(e, "the program has not begun, and has waited five minutes for a daemon");
 			return -ECANCELED;
 		}
+		if (r < 0 && !w.told && tcgetpgrp(STDERR_FILENO) == getpgrp())
+			(void)fprintf(stderr, "godwit: %s; the job waits for it (--now never waits)\n", e->text);
+		w.told |= r < 0;
 		if (r < 0)
 			(void)poll(NULL, 0, PAUSE_MS + getpid() % PAUSE_MS);
 		*e = (struct err){0};

@@ -30,6 +30,8 @@
 #define QUIET_NS (20 * NSEC_PER_MSEC) /* without an effect, before one is taken */
 #define LOOK_NS NSEC_PER_SEC /* while one holds, or the credit grows */
 #define HEARD_NS (5 * NSEC_PER_SEC) /* a host that has been silent for longer would not give its image */
+#define TURN_NS NSEC_PER_SEC /* for which a turn holds, if effects keep the checkpoint from being taken */
+#define NO_TURN_NS (60 * NSEC_PER_SEC) /* after which one is taken although godwitd has not answered */
 #define AFTER_FAILURE_NS (10 * NSEC_PER_SEC)
 
 static void drop_files(struct checkpoints *c)
@@ -105,6 +107,7 @@ int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n)
 	s->undo->outputs[0].inode = m.out_inode;
 	s->undo->outputs[1].device = m.err_device;
 	s->undo->outputs[1].inode = m.err_inode;
+	c->asks = m.asks;
 	c->heard = c->untold = true;
 	loop_remove(take_ptr(c->timer));
 	return 0;
@@ -118,7 +121,31 @@ int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n)
 
 void checkpoints_daemon_gone(struct shepherd *s)
 {
-	s->checkpoints->heard = s->checkpoints->ordered = s->checkpoints->answers = false;
+	s->checkpoints->heard = s->checkpoints->ordered = s->checkpoints->answers = s->checkpoints->asks = false;
+	s->checkpoints->asked_ns = s->checkpoints->turn_ns = 0;
+}
+
+int checkpoint_turn(struct shepherd *s, const uint8_t *body, size_t n)
+{
+	s->checkpoints->turn_ns = clock_mono_ns();
+	return 0;
+}
+
+static bool has_turn(const struct checkpoints *c)
+{
+	return !c->asks || c->turn_ns || (c->asked_ns && clock_mono_ns() > c->asked_ns + NO_TURN_NS);
+}
+
+static void say_due(struct shepherd *s, bool is_due)
+{
+	_cleanup_(buf_release) struct buf b = {0};
+	struct checkpoints *c = s->checkpoints;
+
+	buf_init(&b, 0);
+	if (c->asks && wire_helper_checkpoint_due_encode(&(struct wire_helper_checkpoint_due){is_due}, &b) == 0)
+		(void)c->say(s, &b);
+	c->asked_ns = is_due ? clock_mono_ns() : 0;
+	c->turn_ns = 0;
 }
 
 /* ---- when -------------------------------------------------------------------------------------------------------- */
@@ -138,7 +165,8 @@ bool checkpoint_is_due(const struct shepherd *s)
 {
 	const struct checkpoints *c = s->checkpoints;
 
-	return (c->ordered && shepherd_on_disk(s)) || ((c->ordered || (c->due && !undo_is_idle(s))) && can_be_taken(s));
+	return (c->ordered && shepherd_on_disk(s)) ||
+	       ((c->ordered || (c->due && has_turn(c) && !undo_is_idle(s))) && can_be_taken(s));
 }
 
 /* 0: never. A closed file that we keep would keep its file system busy. */
@@ -187,6 +215,10 @@ void checkpoints_before_sleep(struct shepherd *s)
 					  on_timer, s);
 		safety_note_plan(s, next);
 	}
+	if (c->turn_ns && clock_mono_ns() > c->turn_ns + TURN_NS)
+		say_due(s, false);
+	if (c->due && c->asks && !c->asked_ns)
+		say_due(s, true);
 	safety_tell_changes(s);
 }
 
@@ -269,6 +301,8 @@ void checkpoint_take(struct shepherd *s)
 	if (!undo_holds(s))
 		checkpoint_drop(s);
 	loop_remove(take_ptr(c->timer));
+	if (c->asked_ns)
+		say_due(s, false);
 	c->answers = c->ordered;
 	c->ordered = false;
 	c->untold = true;

@@ -21,6 +21,8 @@ struct checkpoints {
 	uint64_t expected_bytes; /* of the next file; 0: not known */
 	struct loop_watch *timer;
 	bool due; /* by the schedule */
+	bool asks; /* godwitd's planner gives the turns for those */
+	uint64_t asked_ns, turn_ns; /* when one was asked for, and given; 0: it was not */
 	bool ordered; /* by godwitd, which waits for the answer */
 	bool heard; /* godwitd wants HELPER_SAFETY */
 	bool untold; /* it has yet to get the last one */
@@ -36,6 +38,7 @@ struct checkpoints *checkpoints_new(struct undo *undo,
 void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a child's */
 int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINTS */
 int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT */
+int checkpoint_turn(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT_TURN */
 void checkpoints_daemon_gone(struct shepherd *s);
 bool checkpoint_is_due(const struct shepherd *s);
 void checkpoint_take(struct shepherd *s); /* STEP_CHECKPOINT */

@@ -59,7 +59,7 @@
 #define PARK_NS (2 * NSEC_PER_MSEC)
 #define PARK_FOR_RETRY_NS (100 * NSEC_PER_MSEC) /* a round trip, unless the handler has sent the thread elsewhere */
 #define QUICK_NS (200 * NSEC_PER_USEC)
-/* Waiting awake counts as load. So it is short, and mostly serves bursts: docs/policy.md. */
+/* Waiting awake counts as load. So it is short, and mostly serves bursts. */
 #define NEXT_CALL_NS (200 * NSEC_PER_USEC)
 
 int call_send_answer(struct shepherd *s)

@@ -3,8 +3,8 @@
  * A host that is short of memory or shuts down sends its guest home past both daemons, and SIGTERM calls it home. The
  * process itself needs neither, so godwitd is asked whether it fits (node/move/homecoming.c).
  * Promise: a process on disk comes home only with memory that godwitd has granted for it, whoever wants it there. A
- * guest that its host holds is moved or let go in time, whatever godwitd does. Must not: delay a guest that needs home
- * for a call or a signal.
+ * guest that its host holds is moved or let go in time, whatever godwitd does. A large guest that needs home for a call
+ * waits for as long as godwitd says. Must not: delay a guest that needs home for a signal.
  *
  * Without an answer, a process on disk waits for one, and an evicted guest is frozen on disk to wait there. Only a
  * guest that SIGTERM calls goes by what godwitd said last: its shepherd is about to be killed, so it cannot wait
@@ -22,12 +22,14 @@
 #include "home/core/heartbeat.h"
 #include "home/spill/keeper.h"
 #include "home/task/preexec.h"
+#include "home/task/threads.h"
 #include "next_host.h"
 #include "home/orders.h"
 #include "postcopy.h"
 #include "precopy.h"
 #include "relay.h"
 #include "retry.h"
+#include "spill.h"
 #include "home/step.h"
 
 #include <errno.h>
@@ -42,7 +44,9 @@
 #define ANSWER_NS (5 * NSEC_PER_SEC)
 #define ELSEWHERE_NS (60 * NSEC_PER_SEC)
 #define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
+#define DAEMON_NS (300 * NSEC_PER_SEC) /* A guest that was refused waits so long for the next daemon. */
 #define POSTPONED_MOST 20
+#define LARGE_BYTES (32 << 20) /* A smaller guest fits into the reserve of its home. */
 #define SHUTDOWN_NS (20 * NSEC_PER_SEC) /* A daemon that is only restarted is back long before. */
 
 /* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
@@ -64,6 +68,13 @@ static void decide(struct shepherd *s)
 
 	loop_remove(take_ptr(r->timer));
 	r->state = ROOM_CALM;
+	if (r->needed && r->answer == ROOM_REFUSED)
+		r->awaits_daemon_until_ns = clock_mono_ns() + DAEMON_NS;
+	if (r->needed && (granted || clock_mono_ns() > r->awaits_daemon_until_ns)) {
+		r->may_return = true;
+		retry_forget(s);
+	}
+	r->needed = false;
 	r->stays = !granted && r->evicted && !on_disk;
 	r->may_thaw = granted && on_disk;
 	if (granted && r->evicted && (!s->wish->stands || s->wish->optional))
@@ -88,7 +99,7 @@ static void await(struct shepherd *s, uint64_t ns)
 static void ask(struct shepherd *s)
 {
 	struct room *r = &s->wish->room;
-	const struct wire_helper_room_ask m = {.bytes = s->rss, .evicted = r->evicted != 0};
+	const struct wire_helper_room_ask m = {.bytes = s->rss, .evicted = r->evicted != 0, .needed = r->needed};
 	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, 0);
@@ -160,12 +171,30 @@ void room_called(struct shepherd *s)
 		ask(s);
 }
 
+static bool waits_for_grant(const struct shepherd *s)
+{
+	const struct wish *w = s->wish;
+	bool is_for_call = (w->nr && w->reason != REASON_EXEC) || w->reason == REASON_SHARED_MEMORY;
+	bool is_urgent = w->room.may_return || threads_signal_held(s) || s->retry->failed;
+
+	return is_for_call && !is_urgent && s->rss >= LARGE_BYTES && !shepherd_on_disk(s) && !spill_is_on(s);
+}
+
 bool room_admits_wish(struct shepherd *s)
 {
 	unsigned reason = s->wish->reason;
 	bool admits = s->wish->room.may_thaw || !shepherd_on_disk(s);
 
-	s->wish->room.may_thaw = false;
+	if (waits_for_grant(s)) {
+		retry_after_thaw(s);
+		if (deputy_idle_all(s) < 0)
+			deputy_lost(s, "a deputy cannot be resumed");
+		s->wish->room.needed |= s->wish->room.state == ROOM_CALM;
+		if (s->wish->room.state == ROOM_CALM)
+			ask(s);
+		return false;
+	}
+	s->wish->room.may_thaw = s->wish->room.may_return = false;
 	if (admits)
 		return true;
 	retry_drop_wish(s);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process that only others want at home comes if there is room for it. */
+/* A process comes home if there is room for it. */
 #ifndef GODWIT_HOME_ROOM_H
 #define GODWIT_HOME_ROOM_H
 
@@ -11,6 +11,9 @@ struct room {
 	enum { ROOM_UNANSWERED, ROOM_GRANTED, ROOM_REFUSED } answer; /* to the last HELPER_ROOM_ASK */
 	bool none; /* The process did not fit when godwitd last said so, asked or not. */
 	bool may_thaw; /* godwitd has granted the memory for one attempt to come home from the disk. */
+	bool needed; /* godwitd is being asked because the guest needs home for a call. */
+	bool may_return; /* The wish that stands need not wait for room. */
+	uint64_t awaits_daemon_until_ns;
 	unsigned evicted; /* the reason of a host that holds the guest until it is frozen; 0: it does not */
 	bool called; /* somebody here has sent SIGTERM */
 	bool stays; /* The guest must not come home: it is frozen on disk, or the host lets it go on. */
@@ -28,7 +31,7 @@ int room_measure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_
 void room_daemon_gone(struct shepherd *s);
 void room_daemon_came(struct shepherd *s);
 /* Every wish to come home passes here. For a process on disk without a grant, this drops the wish, asks godwitd and
- * returns false. */
+ * returns false. It postpones the wish of a large guest that needs home for a call in the same way. */
 bool room_admits_wish(struct shepherd *s);
 void room_guest_freezes(struct shepherd *s); /* the host forgets that it has asked */
 bool room_wants_disk(const struct shepherd *s); /* STEP_STAY: godwitd has not answered for an evicted guest. */

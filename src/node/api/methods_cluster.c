@@ -208,8 +208,8 @@ static json_t *node_json(struct node *n, const struct policy_node_view *v)
 
 	o = json_pack("{s:s, s:b, s:o, s:i, s:s, s:f, s:i, s:f, s:f, s:I, s:I, s:i, s:b, s:b, s:o, s:I}", "name",
 		      e->name, "self", self, "address", json_text(self ? n->address : e->address), "port",
-		      self ? n->port : e->port, "state", state, "cpus", e->cpus_milli / 1000.0, "speed", (int)e->speed,
-		      "load", e->load_milli / 1000.0, "programs",
+		      self ? n->port : e->port, "state", state, "cpus", policy_logical_milli(e) / 1000.0, "speed",
+		      (int)e->speed, "load", e->load_milli / 1000.0, "programs",
 		      (double)policy_programs(e->load_milli, e->cpus_milli, e->speed) / 1000, "memory",
 		      (json_int_t)e->mem_total, "free", (json_int_t)e->mem_free, "guests",
 		      (int)(self ? helpers_guests(n) : e->guests), "stay", !!(e->state & POLICY_STAY), "blocked",

@@ -64,7 +64,8 @@ void day_second(struct node *n)
 
 		if (v.left || !e->cpus_milli || !e->mem_total || (v.health != POLICY_SELF && v.age_us > OLD_US))
 			continue;
-		day_add(n->day, e->name, e->cpus_milli, policy_programs(e->load_milli, e->cpus_milli, e->speed),
+		day_add(n->day, e->name, policy_logical_milli(e),
+			policy_programs(e->load_milli, e->cpus_milli, e->speed),
 			e->mem_free < e->mem_total ? (uint32_t)(1000 - e->mem_free * 1000 / e->mem_total) : 0);
 	}
 }

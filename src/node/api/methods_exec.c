@@ -21,7 +21,6 @@
 #include "node/core/node.h"
 #include "node/cluster/peer_calls.h"
 #include "node/cluster/peers.h"
-#include "node/balance/placement.h"
 #include "node/balance/policy.h"
 #include "node/core/random.h"
 #include "node/cluster/reach.h"
@@ -221,7 +220,7 @@ void method_place(struct request *req)
 	} else if (n->settings.node_gatekeeper) {
 		place_among(n, NULL, to); /* the policy's own choice may be this node */
 	} else {
-		ev.place.bytes = NODE_BEGUN_BYTES;
+		ev.place.bytes = 16 << 20; /* a command that has only started */
 		(void)policy_event(n, &ev, &v);
 		(void)snprintf(to, sizeof(to), "%s", v.to);
 	}

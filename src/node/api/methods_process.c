@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <stdlib.h>
 #include "base/file.h"
 #include "node/host/admission.h"
 #include "node/core/config.h"
@@ -16,6 +17,7 @@
 #include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
+#include "node/balance/policy.h"
 #include "node/balance/start_queue.h"
 #include "node/process/processes.h"
 #include "node/cluster/reach.h"
@@ -217,7 +219,7 @@ static int req_treat(struct request *req, const char *name, bool needed, enum pr
 	return r;
 }
 
-/* The policy hears of it with the next sample, and the host a second later. */
+/* The host hears of it with the next sample. */
 static void set_treat(struct request *req, pid_t pid, enum process_treat treat, bool only_unpin)
 {
 	struct node *n = req->data;
@@ -229,6 +231,7 @@ static void set_treat(struct request *req, pid_t pid, enum process_treat treat, 
 	if (!only_unpin || t->treat == TREAT_ALONE)
 		t->treat = treat;
 	families_save_soon(n);
+	measure_report(t);
 	req_reply(req, NULL);
 }
 
@@ -244,7 +247,8 @@ void method_treat(struct request *req)
 /* What Register is told about waiting. */
 struct waiting {
 	bool wait, now;
-	int64_t memory, cpus, since_us;
+	int64_t memory, cpus, since_us, input_pipe, output_pipe;
+	const char *directory;
 };
 
 static int req_waiting(struct request *req, struct waiting *ret)
@@ -252,6 +256,9 @@ static int req_waiting(struct request *req, struct waiting *ret)
 	return req_bool(req, "wait", false, &ret->wait) < 0 || req_bool(req, "now", false, &ret->now) < 0 ||
 		       req_int(req, "memory", false, 1, 1LL << 53, &ret->memory) < 0 ||
 		       req_int(req, "cpus", false, 1, 1000000, &ret->cpus) < 0 ||
+		       req_int(req, "input_pipe", false, 0, INT64_MAX, &ret->input_pipe) < 0 ||
+		       req_int(req, "output_pipe", false, 0, INT64_MAX, &ret->output_pipe) < 0 ||
+		       req_string(req, "directory", false, CONTROL_REQUEST_MAX, &ret->directory) < 0 ||
 		       req_int(req, "since_us", false, 0, 1LL << 53, &ret->since_us) < 0
 		   ? -EINVAL
 		   : 0;
@@ -276,31 +283,26 @@ static int req_protection(struct request *req, struct protection *ret)
 	return 0;
 }
 
-/* A job that starts jobs gives up its claim: they might be waiting for what it holds. */
-static void drop_outer_claim(struct tracked *t)
+/* A job that asks again keeps its place, and the job that has started it. */
+static struct policy_job describe_job(struct tracked *t, const char *node, const char *command, struct waiting w)
 {
-	struct tracked *outer;
+	struct policy_job job = {.wait = w.wait || w.memory || w.cpus ? POLICY_WAIT_ROOM : POLICY_WAIT_TURN,
+				 .since_ns = t->request.since_ns,
+				 .bytes = (uint64_t)w.memory,
+				 .cpus_milli = (uint32_t)w.cpus * 1000,
+				 .stays = !*node,
+				 .input_pipe = (uint64_t)w.input_pipe,
+				 .output_pipe = (uint64_t)w.output_pipe};
 
-	family_find(t);
-	outer = t->family ? tracked_find(t->node, t->family) : NULL;
-	if (outer && outer->ruid == t->ruid)
-		claims_drop(outer);
-}
-
-static void queue_job(struct request *req, struct tracked *t, const char *wish, const char *command, struct waiting w)
-{
-	bool claims = w.wait || w.memory || w.cpus;
-
-	t->claim = (struct claim){.state = claims ? CLAIM_WAITS : CLAIM_NONE,
-				  .keys = size_keys_of(t->ruid, command),
-				  .asked_bytes = (uint64_t)w.memory,
-				  .asked_milli = (uint32_t)w.cpus * 1000,
-				  .stays = !*wish};
-	start_queue_ask(req, t, wish,
-			w.now    ? START_NOW
-			: claims ? START_WITH_ROOM
-				 : START_SOON,
-			(uint64_t)w.since_us * NSEC_PER_USEC);
+	if (w.now)
+		job.wait = POLICY_WAIT_NEVER;
+	if (!job.since_ns)
+		job.since_ns = w.since_us ? (uint64_t)w.since_us * NSEC_PER_USEC : clock_mono_ns();
+	job.outer = t->request.outer ? t->request.outer : family_above(t);
+	if (strcmp(node, "best") != 0)
+		(void)snprintf(job.target, sizeof(job.target), "%s", node);
+	measure_job_keys(t->ruid, w.directory ? w.directory : "", command, job.keys);
+	return job;
 }
 
 void method_register(struct request *req)
@@ -341,7 +343,7 @@ void method_register(struct request *req)
 	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
 		wish = "";
 	if ((protection.options & RUN_SPILL) && (!n->keys || !strcmp(wish, "best"))) {
-		if (!homecoming_roomiest(n, 0, "", roomiest)) {
+		if (!policy_roomiest(n->policy, 0, "", roomiest)) {
 			req_refuse(req, REASON_NODE_FULL, "only a guest can spill, and no other node takes one");
 			return;
 		}
@@ -349,7 +351,7 @@ void method_register(struct request *req)
 	}
 	if (protection.options & RUN_SPILL) /* no size is a reason to wait */
 		waiting = (struct waiting){.now = true};
-	drop_outer_claim(t);
+	t->request = describe_job(t, wish, command, waiting);
 	families_register(t, treat);
 	t->patience = (uint32_t)patience;
 	t->protection = protection;
@@ -358,7 +360,31 @@ void method_register(struct request *req)
 		accounts_open(t);
 		family_take_leader(t);
 	}
-	queue_job(req, t, wish, command, waiting);
+	start_queue_ask(req, t);
+}
+
+/* godwit-files tells how much a thread has read of another node's files. */
+void method_reads(struct request *req)
+{
+	struct policy_event ev = {.type = POLICY_EV_READS, .now_ns = clock_mono_ns()};
+	int64_t thread = 0, bytes = 0, opens = 0;
+	const char *node = NULL;
+	struct tracked *t;
+	char pid[16] = "";
+
+	if (req_int(req, "pid", true, 1, INT32_MAX, &thread) < 0 ||
+	    req_string(req, "node", true, NODE_NAME_MAX, &node) < 0 ||
+	    req_int(req, "bytes", true, 0, INT32_MAX, &bytes) < 0 ||
+	    req_int(req, "opens", true, 0, INT32_MAX, &opens) < 0)
+		return;
+	(void)!proc_read_status((pid_t)thread, "Tgid", pid, sizeof(pid));
+	t = tracked_find(req->data, (pid_t)strtol(pid, NULL, 10));
+	ev.reads = (struct policy_remote_reads){
+	    .pid = t ? t->pid : 0, .bytes = (uint64_t)bytes, .opens = (uint64_t)opens};
+	(void)snprintf(ev.reads.node, sizeof(ev.reads.node), "%s", node);
+	if (t && policy_event(t->node, &ev, NULL) == 0)
+		measure_ask_counts(t);
+	req_reply(req, json_object());
 }
 
 void method_auto(struct request *req)

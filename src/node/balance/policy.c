@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "node/cluster/absent.h"
 #include "node/host/admission.h"
-#include "node/process/call_rate.h"
 #include "node/core/config.h"
 #include "node/host/guest_memory.h"
 #include "node/move/helpers.h"
@@ -27,11 +26,16 @@
 #include "node/core/random.h"
 #include "node/cluster/reach.h"
 #include "record.h"
-#include "node/process/start.h"
+#include "node/move/safety.h"
+#include "orders.h"
+#include "programs.h"
+#include "reservations.h"
+#include "rounds.h"
+#include "start_queue.h"
 #include "node/core/state.h"
 
 #define POLICY_NODES 1024 /* known at a time; the policy takes its memory at the start */
-#define POLICY_PROCESSES 2048
+#define POLICY_PROCESSES 32768
 #define ON_TRIAL_NS (2 * NSEC_PER_SEC) /* so long, the figures of a new guest do not wait for the next sample */
 
 static void text_copy(char *dst, size_t cap, const char *src)
@@ -49,7 +53,8 @@ static void config_fill(const struct node *n, struct policy_config *c)
 	*c = (struct policy_config){.port = n->port,
 				    .incarnation = n->incarnation,
 				    .seed = random_id(),
-				    .cpus_milli = n->sampler.cpus_milli ? n->sampler.cpus_milli : 1000,
+				    .cpus_milli = n->sampler.capacity_milli ? n->sampler.capacity_milli : 1000,
+				    .logical_milli = n->sampler.cpus_milli,
 				    .speed = own_speed(n),
 				    .mem_total = n->sampler.mem_total,
 				    .mem_free = n->sampler.mem_free};
@@ -68,6 +73,7 @@ int policy_open(struct node *n, struct err *e)
 	struct policy_config c;
 	int r;
 
+	programs_save(n);
 	policy_free(take_ptr(n->policy));
 	buf_clear(&n->actions);
 	loop_after_each(n->loop, run_actions, n);
@@ -78,6 +84,8 @@ int policy_open(struct node *n, struct err *e)
 	record_start(n, &limits, &c, now);
 	n->closed = n->kept = false;
 	admission_tell(n);
+	programs_load(n);
+	families_tell_planner(n);
 	return 0;
 }
 
@@ -103,6 +111,7 @@ void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to)
 				       .state = (from->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN)) |
 						policy_kind_of(from) << WIRE_STATE_KIND_SHIFT,
 				       .cpus_milli = from->cpus_milli,
+				       .logical_milli = from->logical_milli,
 				       .speed = from->speed,
 				       .load_milli = from->load_milli,
 				       .export_milli = from->export_milli,
@@ -126,6 +135,7 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 					.age_us = e->age_us,
 					.state = e->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN),
 					.cpus_milli = e->cpus_milli,
+					.logical_milli = e->logical_milli,
 					.speed = e->speed,
 					.load_milli = e->load_milli,
 					.export_milli = e->export_milli,
@@ -151,6 +161,25 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret)
 {
 	*ret = (struct policy_id){.pid = t->pid, .start_time = t->start_time};
+}
+
+void policy_process_gone(struct tracked *t)
+{
+	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
+
+	policy_process_id(t->node, t, &ev.id);
+	(void)policy_event(t->node, &ev, NULL);
+}
+
+int policy_register(struct tracked *t, enum policy_wait wait)
+{
+	struct policy_event ev = {.type = POLICY_EV_JOB, .now_ns = clock_mono_ns(), .job = t->request};
+
+	ev.job.pid = t->pid;
+	ev.job.start_time = t->start_time;
+	ev.job.uid = t->ruid;
+	ev.job.wait = wait;
+	return policy_event(t->node, &ev, NULL);
 }
 
 unsigned policy_reason_number(unsigned why)
@@ -208,98 +237,27 @@ void policy_move_done(struct node *n, const struct policy_move *m)
 	(void)policy_event(n, &ev, NULL);
 }
 
-static void move_done_event(struct node *n, const struct policy_id *id, const char *to, const struct move_result *r,
-			    unsigned reason)
-{
-	struct policy_move m = {
-	    .id = *id, .ok = r && !r->err.code, .target_fault = r && r->target_fault, .reason = reason};
-
-	text_copy(m.to, sizeof(m.to), to);
-	policy_move_done(n, &m);
-}
-
-struct auto_move {
-	struct policy_id id;
-	char to[NODE_NAME_MAX + 1];
-};
-
-/* Failures wait 2, 4, 8 .. 512 s; a reason of the process itself is kept for the policy and looked at again after that.
- */
-static void back_off(struct tracked *t, const struct err *e)
-{
-	unsigned shift = t->failures < 8 ? t->failures : 8;
-
-	t->failures++;
-	t->not_before_ns = clock_mono_ns() + ((2 * NSEC_PER_SEC) << shift);
-	t->confined = reason_kind(e->reason) == REASON_KIND_confine ? e->reason : 0;
-}
-
-void policy_note_result(struct tracked *t, const struct move_result *r)
-{
-	if (t && r->err.code && !r->target_fault)
-		back_off(t, &r->err);
-	else if (t && !r->err.code)
-		t->failures = 0;
-}
-
-static void auto_done(struct node *n, void *arg, const struct move_result *r)
-{
-	struct auto_move *am = arg;
-
-	policy_note_result(tracked_find(n, (pid_t)am->id.pid), r);
-	move_done_event(n, &am->id, am->to, r, r->err.reason);
-	free(am);
-}
-
-/* The flags by which stays, its own and those of its like, keep it at home. */
-static uint32_t lessons(const struct tracked *t)
-{
-	bool like_lost = estimates_like_loses(t->node->habits, t->family, &t->program, clock_mono_ns());
-
-	return (start_goes_on(t) ? POLICY_PROC_STARTING : 0) | (returns_keep_home(t) ? POLICY_PROC_RETURNS : 0) |
-	       (like_lost ? POLICY_PROC_LIKE_LOST : 0);
-}
-
 static void do_move(struct node *n, const struct policy_action *a)
 {
 	bool pays = a->move.motive == POLICY_BALANCE || a->move.motive == POLICY_GO_HOME;
-	struct err e = {.reason = REASON_NO_SUCH_PROCESS};
-	struct auto_move *am;
-	struct tracked *t;
+	struct policy_move failed = {.id = a->move.id, .reason = REASON_NO_SUCH_PROCESS};
+	unsigned reason = a->move.motive == POLICY_EXPEL ? REASON_LEAVING : REASON_EVICTED;
 	struct helper *h;
 
-	if (a->move.id.home[0] && strcmp(a->move.id.home, n->name) != 0) {
-		h = helper_find_agent(n, a->move.id.home, a->move.id.pid);
-		if (h && a->move.motive == POLICY_MEMORY)
-			log_info("guest %lld (%s) of %s is sent %s: this node soon has too little memory",
-				 (long long)h->pid, h->comm, h->home, a->move.home ? "home" : a->move.to);
-		if (h)
-			move_request_home(n, h, a->move.home ? "home" : a->move.to,
-					  pays                             ? REASON_BALANCED
-					  : a->move.motive == POLICY_EXPEL ? REASON_LEAVING
-									   : REASON_EVICTED);
-		else
-			move_done_event(n, &a->move.id, a->move.to, NULL, REASON_NO_SUCH_PROCESS);
+	if (!a->move.id.home[0] || !strcmp(a->move.id.home, n->name)) {
+		orders_move(n, a);
 		return;
 	}
-	t = tracked_find(n, (pid_t)a->move.id.pid);
-	if (t && pays && t->treat != TREAT_CPU && lessons(t)) { /* learnt since the policy's last sample */
-		move_done_event(n, &a->move.id, a->move.to, NULL, REASON_NO_BETTER);
+	h = helper_find_agent(n, a->move.id.home, a->move.id.pid);
+	if (!h) {
+		text_copy(failed.to, sizeof(failed.to), a->move.to);
+		policy_move_done(n, &failed);
 		return;
 	}
-	am = t && t->start_time == a->move.id.start_time ? calloc(1, sizeof(*am)) : NULL;
-	if (!am) {
-		move_done_event(n, &a->move.id, a->move.to, NULL, REASON_NO_SUCH_PROCESS);
-		return;
-	}
-	am->id = a->move.id;
-	text_copy(am->to, sizeof(am->to), a->move.to);
-	log_debug("policy: %d (%s) should go to %s, %u %% faster", t->pid, t->comm, a->move.to, a->move.gain_percent);
-	if (!move_start(n, t, a->move.to, false, pays ? MOVE_BALANCE : MOVE_MUST, auto_done, am, &e)) {
-		back_off(t, &e);
-		move_done_event(n, &am->id, am->to, NULL, e.reason);
-		free(am);
-	}
+	if (a->move.motive == POLICY_MEMORY)
+		log_info("guest %lld (%s) of %s is sent %s: this node soon has too little memory", (long long)h->pid,
+			 h->comm, h->home, a->move.home ? "home" : a->move.to);
+	move_request_home(n, h, a->move.home ? "home" : a->move.to, pays ? REASON_BALANCED : reason);
 }
 
 static void do_action(struct node *n, const struct policy_action *a)
@@ -309,6 +267,21 @@ static void do_action(struct node *n, const struct policy_action *a)
 	switch (a->type) {
 	case POLICY_DO_MOVE:
 		do_move(n, a);
+		break;
+	case POLICY_DO_START:
+		start_queue_start(n, (pid_t)a->job.pid);
+		break;
+	case POLICY_DO_REFUSE:
+		start_queue_refuse(n, a);
+		break;
+	case POLICY_DO_RESERVE:
+		reservations_send(n, &a->reservation);
+		break;
+	case POLICY_DO_PAUSE:
+		orders_pause(n, a);
+		break;
+	case POLICY_DO_CHECKPOINT:
+		safety_give_turn(n, (pid_t)a->job.pid);
 		break;
 	case POLICY_DO_NODE_ALIVE:
 		p = peer_get(n, a->node.name, a->node.address, a->node.port);
@@ -352,6 +325,7 @@ static void run_actions(void *arg)
 		buf_consume(&n->actions, sizeof(a));
 		do_action(n, &a);
 	}
+	rounds_schedule(n);
 }
 
 /* What cannot wait: the answer to whoever asks, and gossip, as the window is the policy's until its next step. */
@@ -401,50 +375,12 @@ int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict 
 
 /* ---- once a second ------------------------------------------------------------------------------------------- */
 
-static uint32_t treat_flag(unsigned treat)
+uint32_t policy_treat_flag(unsigned treat)
 {
 	return treat == TREAT_CPU     ? POLICY_PROC_CPU
 	       : treat == TREAT_IO    ? POLICY_PROC_IO
 	       : treat == TREAT_ALONE ? POLICY_PROC_PINNED
 				      : 0;
-}
-
-static void flow_event(struct node *n, const struct tracked *t)
-{
-	struct policy_event ev = {.type = POLICY_EV_FLOW, .now_ns = clock_mono_ns()};
-
-	policy_process_id(n, t, &ev.flow.id);
-	ev.flow.kib = (uint32_t)MIN(t->bytes_per_s >> 10, UINT32_MAX);
-	(void)policy_event(n, &ev, NULL);
-}
-
-static void process_event(struct node *n, struct tracked *t, void *arg)
-{
-	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
-	struct policy_event ev = {.type = POLICY_EV_PROCESS, .now_ns = clock_mono_ns()};
-	uint64_t expected;
-
-	if (!p || !p->measured || !t->family || t->turn || t->host[0])
-		return; /* too new, not begun, or it computes elsewhere: that node watches it */
-	policy_process_id(n, t, &ev.process.id);
-	if (t->confined && ev.now_ns >= t->not_before_ns)
-		t->confined = 0;
-	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(t->treat) | lessons(t) |
-			   (policy_streams(policy_params(n->policy), t->bytes_per_s) ? POLICY_PROC_STREAMS : 0) |
-			   (t->move || ev.now_ns < t->not_before_ns ? POLICY_PROC_BUSY : 0);
-	ev.process.confined = t->confined ? t->confined : admission_keeps(n, t->comm) ? REASON_PROGRAM : REASON_NONE;
-	ev.process.cpu_milli = p->cpu_milli;
-	ev.process.demand_milli = p->load_milli;
-	expected = tracked_expected_us(t);
-	ev.process.cpu_age_us = p->cpu_us + t->away_cpu_us;
-	if (expected > ev.process.cpu_age_us)
-		ev.process.cpu_age_us = expected;
-	ev.process.rss = p->rss;
-	ev.process.arrived_ns = t->moves && !start_was_cut(t) ? t->arrived_ns : 0;
-	ev.process.calls = tracked_calls(t, p->cpu_milli);
-	(void)policy_event(n, &ev, NULL);
-	if (ev.process.flags & POLICY_PROC_STREAMS)
-		flow_event(n, t);
 }
 
 static void guest_event(struct node *n, struct helper *h)
@@ -453,7 +389,7 @@ static void guest_event(struct node *n, struct helper *h)
 
 	text_copy(ev.process.id.home, sizeof(ev.process.id.home), h->home);
 	ev.process.id.pid = h->pid;
-	ev.process.flags = POLICY_PROC_FAMILY | treat_flag(h->treat) | (h->chosen ? POLICY_PROC_CHOSEN : 0) |
+	ev.process.flags = POLICY_PROC_FAMILY | policy_treat_flag(h->treat) | (h->chosen ? POLICY_PROC_CHOSEN : 0) |
 			   (h->evicting || guest_memory_relieves(h) ? POLICY_PROC_BUSY : 0);
 	ev.process.cpu_milli = h->cpu_milli;
 	ev.process.demand_milli = h->demand_milli > h->cpu_milli ? h->demand_milli : h->cpu_milli;
@@ -484,6 +420,25 @@ static uint32_t guest_demands(struct node *n)
 			h->demand_milli += p->load_milli;
 	}
 	return spinning;
+}
+
+static uint64_t programs_per_cpu(const struct policy_node *node)
+{
+	return policy_programs(node->export_milli, node->cpus_milli, node->speed) / MAX(node->cpus_milli, 1000);
+}
+
+void policy_tell_crowding(struct helper *h)
+{
+	struct node *n = h->node;
+	uint64_t most = programs_per_cpu(policy_self(n->policy));
+	struct wire_helper_crowding m;
+	struct policy_node_view home;
+
+	if (policy_node_find(n->policy, h->home, &home))
+		most = MAX(most, programs_per_cpu(home.node));
+	m.others = most > 1 ? (uint32_t)MIN(most - 1, UINT32_MAX) : 1;
+	if (m.others != h->crowding && helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
+		h->crowding = m.others;
 }
 
 /* The one of each second, and those that the policy wants between. */
@@ -568,13 +523,13 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	ev.sample.stalled_milli = n->sampler.stalled_milli;
 	ev.sample.faults = n->sampler.faults;
 	(void)policy_event(n, &ev, NULL);
-	call_rate_ask(n);
-	tracked_each(n, process_event, NULL);
+	measure_second(n);
 	for (h = n->helpers; h; h = h->next) {
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns) {
 			guest_event(n, h);
-			call_rate_tell_crowding(h);
+			policy_tell_crowding(h);
 		}
 	}
+	rounds_plan(n, 0);
 	on_tick(n);
 }

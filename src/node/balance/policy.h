@@ -11,7 +11,6 @@
 #include "node/core/config.h"
 
 struct helper;
-struct move_result;
 struct node;
 struct tracked;
 
@@ -27,8 +26,6 @@ struct policy_verdict {
 };
 int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret);
 bool policy_means_misfit(unsigned reason); /* of a node: its Linux, its Godwit or its CPUs */
-/* Of an automatic move. After a failure, the process (or NULL) is left alone for a while. */
-void policy_note_result(struct tracked *t, const struct move_result *r);
 void policy_move_done(struct node *n, const struct policy_move *m); /* MOVE_DONE, and MISFIT or BARRED by its reason */
 /* The freshest entries, as policy_window() gives them. */
 unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max);
@@ -40,6 +37,10 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 enum machine_kind policy_kind_of(const struct policy_node *node);
 void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to);
 unsigned policy_reason_number(unsigned why); /* number of reasons.def for an enum policy_why */
+uint32_t policy_treat_flag(unsigned treat); /* enum policy_process_flag for an enum process_treat */
+void policy_tell_crowding(struct helper *h); /* to an agent, which measures what calls cost */
+void policy_process_gone(struct tracked *t); /* The planner forgets it, until it is reported again. */
+int policy_register(struct tracked *t, enum policy_wait wait); /* t->request, as POLICY_EV_JOB */
 void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret);
 
 #endif

@@ -1,408 +1,268 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * When `godwit run` may execute its program. Each home has its own queue, and the waiting processes are all its state.
- * Promise: users take turns, and each one's jobs begin in their order. A job overtakes only where it takes nothing from
- * the first one that waits. Must not: make anybody wait who has room, and is as well off here.
- *
- * A job first waits for room: move/vacancies.c. Then, while max_moves leave already, who would be better off elsewhere
- * waits for its turn, a minute at most: if it ran meanwhile it would take the CPU time that those need to get away.
+ * See start_queue.h. The waiting processes are all the state that outlasts a daemon: each asks the next one again.
+ * Promise: a job that waits hears from the daemon regularly. Must not: decide when a job starts (policy/queue.c).
  */
+#include "start_queue.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
+#include "base/file.h"
 #include "base/say.h"
-#include "node/core/json.h"
-#include "node/move/moves.h"
-#include "node/core/node.h"
 #include "node/cluster/peers.h"
-#include "placement.h"
+#include "node/core/json.h"
+#include "node/core/node.h"
 #include "node/process/processes.h"
-#include "start_queue.h"
-#include "node/move/vacancies.h"
+#include "policy.h"
 
-#define EVERY_NS (20 * NSEC_PER_MSEC) /* between two looks, */
-#define RARELY_NS (250 * NSEC_PER_MSEC)
-#define LOOKS 16 /* or this part of the time since the last job began */
-#define WATCH_NS (3 * NSEC_PER_SEC) /* for which a new job's size is followed, even if nobody waits */
-#define ANSWER_NS (2 * NSEC_PER_SEC) /* then it asks again, and need not trust a silent daemon for long */
-#define NOTICE_FIRST_NS NSEC_PER_SEC /* one that waits for room hears of us then, */
-#define NOTICE_NS (20 * NSEC_PER_SEC) /* and so often */
-#define TURN_MAX_NS (60 * NSEC_PER_SEC)
+constexpr uint64_t ANSWER_NS = NSEC_PER_SEC; /* Then a caller hears why it waits, or is told to ask again. */
+constexpr uint64_t NOTICE_NS = 20 * NSEC_PER_SEC;
 
 struct turn {
+	struct turn *next, **link;
 	struct request *req;
-	struct tracked *t; /* outlives us, see start_queue_forget() */
-	enum start_patience patience;
-	uint64_t due_ns; /* of the next word to its client */
-	char wish[NODE_NAME_MAX + 1];
-	/* As of the last look: */
-	unsigned reason, ahead, own_ahead;
-	uint64_t served_ns; /* when a job of its user began last */
+	struct tracked *t; /* It outlives the turn, by start_queue_forget(). */
+	uint64_t due_ns; /* of the next notice */
+	bool is_stopped;
 };
 
-struct start_queue {
-	struct turn **v; /* in no order between two looks */
-	size_t n, cap;
-	struct loop_watch *timer;
-	uint64_t look_ns, begun_ns; /* when the timer is due; when a job began last */
-	struct {
-		uid_t uid;
-		uint64_t ns;
-	} served[256]; /* users whose jobs began last */
-};
-
-struct start_queue *start_queue_new(void)
+static int say_memory(const struct policy_job_status *s, char *buf, size_t cap)
 {
-	return calloc(1, sizeof(struct start_queue));
+	static const char *const before[] = {
+	    [POLICY_SIZE_GUESSED] = "about ", [POLICY_SIZE_LEARNT] = "about ", [POLICY_SIZE_DECLARED] = ""};
+	static const char *const after[] = {[POLICY_SIZE_GUESSED] = ", as similar jobs took",
+					    [POLICY_SIZE_LEARNT] = ", as it took before",
+					    [POLICY_SIZE_DECLARED] = ""};
+
+	if (s->likely_bytes < s->bytes)
+		return snprintf(
+		    buf, cap,
+		    "its size is not certain: it waits until %s are free, or the jobs before it have shown theirs",
+		    say_bytes(s->bytes).s);
+	return snprintf(buf, cap, "it waits until %s has %s%s for it%s%s", s->paused ? "its home" : "a node",
+			before[s->source], say_bytes(s->bytes).s, after[s->source],
+			s->is_hopeless ? "; no node that takes it at present would have that when other jobs end" : "");
 }
-
-/* ---- the order --------------------------------------------------------------------------------------------------- */
-
-static void note_served(struct start_queue *all, uid_t uid)
-{
-	size_t at = 0;
-
-	for (size_t i = 0; i < ARRAY_SIZE(all->served) && all->served[at].uid != uid; i++)
-		if (all->served[i].uid == uid || all->served[i].ns < all->served[at].ns)
-			at = i;
-	all->served[at].uid = uid;
-	all->served[at].ns = all->begun_ns = clock_mono_ns();
-}
-
-static uint64_t served_ns(const struct start_queue *all, uid_t uid)
-{
-	for (size_t i = 0; i < ARRAY_SIZE(all->served); i++)
-		if (all->served[i].uid == uid)
-			return all->served[i].ns;
-	return 0;
-}
-
-static int compare(uint64_t a, uint64_t b)
-{
-	return (a > b) - (a < b);
-}
-
-static int by_user(const void *a, const void *b)
-{
-	const struct tracked *x = (*(struct turn *const *)a)->t, *y = (*(struct turn *const *)b)->t;
-
-	return x->ruid != y->ruid ? compare(x->ruid, y->ruid) : compare(x->turn_ns, y->turn_ns);
-}
-
-/* Each user's first job, then each one's second; who was served last comes last. */
-static int by_turn(const void *a, const void *b)
-{
-	const struct turn *x = *(struct turn *const *)a, *y = *(struct turn *const *)b;
-
-	if (x->own_ahead != y->own_ahead)
-		return compare(x->own_ahead, y->own_ahead);
-	return x->served_ns != y->served_ns ? compare(x->served_ns, y->served_ns)
-					    : compare(x->t->turn_ns, y->t->turn_ns);
-}
-
-static void put_in_order(struct start_queue *all)
-{
-	qsort(all->v, all->n, sizeof(*all->v), by_user);
-	for (size_t i = 0; i < all->n; i++) {
-		struct turn *q = all->v[i], *before = i && all->v[i - 1]->t->ruid == q->t->ruid ? all->v[i - 1] : NULL;
-
-		q->own_ahead = before ? before->own_ahead + 1 : 0;
-		q->served_ns = before ? before->served_ns : served_ns(all, q->t->ruid);
-	}
-	qsort(all->v, all->n, sizeof(*all->v), by_turn);
-}
-
-/* ---- answers ----------------------------------------------------------------------------------------------------- */
 
 unsigned start_queue_why(const struct tracked *t, char *buf, size_t cap)
 {
-	const struct turn *q = t->turn;
-	struct need need;
-	int n;
+	struct policy_job_status s;
+	size_t n;
 
-	if (!q || !q->reason)
+	if (!(t->turn || t->is_paused) || !policy_job_waits(t->node->policy, t->family, &s))
 		return REASON_NONE;
-	need = claim_need(t);
-	if (q->reason == REASON_WAITS_MEMORY && need.likely < need.bytes)
-		n = snprintf(
-		    buf, cap,
-		    "its size is not known: it waits until %s are free, or the jobs before it have shown theirs",
-		    say_bytes(need.bytes).s);
-	else if (q->reason == REASON_WAITS_MEMORY && need.bytes)
-		n = snprintf(buf, cap, "it waits until a node has %s%s for it%s",
-			     need.kind == NEED_ASKED ? "" : "about ", say_bytes(need.bytes).s,
-			     need.kind == NEED_LEARNT    ? ", as it took before"
-			     : need.kind == NEED_GUESSED ? ", as similar jobs took"
-							 : "");
-	else if (q->reason == REASON_WAITS_CPU && t->claim.asked_milli > 1000)
-		n = snprintf(buf, cap, "it waits until a node has %s free processors",
-			     say_milli(t->claim.asked_milli).s);
+	n = (size_t)snprintf(buf, cap, "%s", s.paused ? "it could not use its place on a host, and is paused; " : "");
+	if (s.why == POLICY_WHY_WAITS_MEMORY && s.bytes)
+		n += (size_t)say_memory(&s, buf + n, cap - n);
+	else if (s.why == POLICY_WHY_WAITS_CPU && s.cpus_milli > 1000)
+		n += (size_t)snprintf(buf + n, cap - n, "it waits until a node has %s free processors",
+				      say_milli(s.cpus_milli).s);
 	else
-		n = snprintf(buf, cap, "%s", reason_sentence(q->reason));
-	if (q->ahead && n > 0 && (size_t)n < cap)
-		(void)snprintf(buf + n, cap - (size_t)n, "; %s job%s ahead of it", say_count(q->ahead).s,
-			       q->ahead > 1 ? "s are" : " is");
-	return q->reason;
+		n += (size_t)snprintf(buf + n, cap - n, "%s", policy_why_info(s.why)->sentence);
+	if (s.ahead && n < cap)
+		(void)snprintf(buf + n, cap - n, "; %s job%s ahead of it", say_count(s.ahead).s,
+			       s.ahead > 1 ? "s are" : " is");
+	return policy_reason_number(s.why);
 }
 
-/* What is known already is said at once: the program may be short, or have no terminal. The move is tried all the same.
- */
-static json_t *turn_warning(const struct node *n, const struct turn *q)
-{
-	const struct peer *p = q->wish[0] ? peer_find(n, q->wish) : NULL;
+/* ---- answers --------------------------------------------------------------------------------------------------- */
 
-	return p && reach_none(p) ? json_sprintf("%s cannot be reached (see godwit nodes)", p->name) : NULL;
+/* What is known already is said at once, as the program may be short or have no terminal. The move is still tried. */
+static json_t *warning_for(const struct tracked *t)
+{
+	const struct peer *p = t->request.target[0] ? peer_find(t->node, t->request.target) : nullptr;
+
+	return p && reach_none(p) ? json_sprintf("%s cannot be reached (see godwit nodes)", p->name) : nullptr;
 }
 
-static json_t *turn_reply(const struct turn *q, bool again)
+static json_t *reply_for(const struct tracked *t, bool again)
 {
-	const struct tracked *t = q->t;
+	const struct policy_job *job = &t->request;
+	const char *node = job->stays ? t->node->name : job->target;
+	struct policy_job_status s = {0};
 	char why[ERR_TEXT_MAX] = "";
-	bool waits = again && q->patience == START_WITH_ROOM && start_queue_why(t, why, sizeof(why));
+	bool waits = again && job->wait == POLICY_WAIT_ROOM && start_queue_why(t, why, sizeof(why));
 
-	return json_pack("{s:i, s:s, s:b, s:I, s:o*, s:s*, s:o*}", "pid", t->pid, "node",
-			 q->wish[0] ? q->wish : t->node->name, "again", again, "mark", (json_int_t)family_mark_of(t),
-			 "warning", turn_warning(t->node, q), "waits", waits ? why : NULL, "own_ahead",
-			 waits ? json_integer(q->own_ahead) : NULL);
+	(void)policy_job_waits(t->node->policy, t->pid, &s);
+	return json_pack("{s:i, s:s, s:b, s:I, s:o*, s:s*, s:o*}", "pid", t->pid, "node", *node ? node : "best",
+			 "again", again, "mark", (json_int_t)family_mark_of(t), "warning", warning_for(t), "waits",
+			 waits ? why : nullptr, "own_ahead", waits ? json_integer(s.own_ahead) : nullptr);
 }
 
-/* Frees it; whoever has it in the list takes it off. Returns its request, which is yet to be answered. */
-static struct request *turn_free(struct turn *q)
+static void mark_queued(const struct tracked *t, bool is_queued)
+{
+	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+
+	if (p)
+		p->queued = is_queued;
+}
+
+/* Returns the turn's request, which is yet to be answered. */
+static struct request *end_turn(struct turn *q)
 {
 	struct request *req = q->req;
 
-	req->gone = NULL;
-	q->t->turn = NULL;
+	*q->link = q->next;
+	if (q->next)
+		q->next->link = q->link;
+	mark_queued(q->t, false);
+	req->gone = nullptr;
+	q->t->turn = nullptr;
 	free(q);
 	return req;
 }
 
-static void turn_put_off(struct turn *q)
-{
-	json_t *reply = turn_reply(q, true);
-
-	req_reply(turn_free(q), reply);
-}
-
-static void turn_begin(struct turn *q)
+static void let_start(struct turn *q)
 {
 	struct tracked *t = q->t;
-	json_t *reply;
+	json_t *reply = reply_for(t, false);
 
-	if (t->claim.must_leave && !strcmp(q->wish, "best"))
-		memcpy(q->wish, t->claim.to, sizeof(q->wish));
-	else
-		t->claim.must_leave = false;
-	reply = turn_reply(q, false);
-	t->turn_ns = 0;
-	if (t->claim.state == CLAIM_WAITS)
-		claims_begin(t);
-	note_served(t->node->queue, t->ruid);
-	placement_begin(t, q->wish, json_object_get(reply, "warning"));
-	req_reply(turn_free(q), reply);
+	t->was_warned = json_object_get(reply, "warning");
+	t->request.since_ns = 0;
+	req_reply(end_turn(q), reply);
+	measure_started(t);
 }
 
-static void take_off_list(struct start_queue *all, const struct turn *q)
+static void put_off(struct turn *q)
 {
-	for (size_t i = 0; i < all->n; i++)
-		if (all->v[i] == q)
-			all->v[i] = all->v[--all->n];
+	json_t *reply = reply_for(q->t, true);
+
+	policy_process_gone(q->t);
+	req_reply(end_turn(q), reply);
 }
 
-/* ---- a look at all ----------------------------------------------------------------------------------------------- */
-
-struct look {
-	struct node *n;
-	unsigned begun; /* that are about to leave */
-	bool full, crowded; /* no more can leave now; and one that began would rather */
-	bool surveyed, reserved;
-};
-
-static void count_begun(struct node *n, struct tracked *t, void *arg)
+static void report_stop(struct turn *q, bool is_stopped)
 {
-	*(unsigned *)arg += placement_is_due(t);
+	struct policy_event ev = {.type = POLICY_EV_TASK, .now_ns = clock_mono_ns()};
+
+	ev.task = (struct policy_task){
+	    .pid = q->t->pid, .job = q->t->pid, .flags = is_stopped ? POLICY_TASK_STOPPED : 0};
+	if (is_stopped != q->is_stopped)
+		(void)policy_event(q->t->node, &ev, nullptr);
+	q->is_stopped = is_stopped;
 }
 
-static void judge_exits(struct look *l)
+static bool is_stopped_now(const struct tracked *t)
 {
-	l->full = moves_leaving(l->n) + l->begun >= policy_params(l->n->policy)->max_moves;
-	l->crowded = l->full && policy_better_elsewhere(l->n->policy, (l->begun + 1) * 1000, 1000, NODE_BEGUN_BYTES);
+	struct proc_stat st;
+
+	return proc_read_stat(t->pid, &st) == 0 && st.state == 'T';
 }
 
-static bool waits_for_exit(const struct look *l, const struct turn *q)
+/* The planner may not have heard yet that the job is stopped. The job then keeps its place. */
+void start_queue_start(struct node *n, pid_t pid)
 {
-	uint64_t since = q->patience == START_WITH_ROOM ? MAX(q->t->turn_ns, l->n->queue->begun_ns) : q->t->turn_ns;
+	struct tracked *t = tracked_find(n, pid);
 
-	return q->patience != START_NOW && q->wish[0] && clock_mono_ns() < since + TURN_MAX_NS &&
-	       (strcmp(q->wish, "best") ? l->full : l->crowded);
-}
-
-/* REASON_NONE: it may begin. */
-static unsigned obstacle(struct look *l, const struct turn *q)
-{
-	unsigned reason;
-
-	if (waits_for_exit(l, q))
-		return REASON_WAITS_TURN;
-	if (q->patience != START_WITH_ROOM)
-		return REASON_NONE;
-	if (!l->surveyed) /* for want of memory */
-		return REASON_WAITS_MEMORY;
-	reason = vacancies_take(q->t);
-	if (reason && !l->reserved)
-		l->reserved = vacancies_reserve(q->t);
-	return reason;
-}
-
-/* True: it has been answered, and is freed. */
-static bool attend(struct look *l, struct turn *q)
-{
-	struct err e = {0};
-
-	if (q->patience == START_WITH_ROOM && l->surveyed && vacancies_refuse(q->t, &e) < 0) {
-		claims_drop(q->t);
-		req_refuse_err(turn_free(q), &e);
-		return true;
-	}
-	q->reason = obstacle(l, q);
-	if (!q->reason) {
-		l->begun += q->wish[0] != '\0';
-		turn_begin(q);
-		judge_exits(l);
-		return true;
-	}
-	if (clock_mono_ns() < q->due_ns)
-		return false;
-	if (q->patience != START_WITH_ROOM || !q->req->more) {
-		turn_put_off(q);
-		return true;
-	}
-	q->due_ns = clock_mono_ns() + NOTICE_NS;
-	req_continue(q->req, turn_reply(q, true));
-	return false;
-}
-
-static void attend_all(struct node *n)
-{
-	struct start_queue *all = n->queue;
-	struct look l = {.n = n, .surveyed = vacancies_survey(n) == 0};
-	size_t kept = 0;
-
-	tracked_each(n, count_begun, &l.begun);
-	judge_exits(&l);
-	put_in_order(all);
-	for (size_t i = 0; i < all->n; i++) {
-		all->v[i]->ahead = (unsigned)kept;
-		if (!attend(&l, all->v[i]))
-			all->v[kept++] = all->v[i];
-	}
-	all->n = kept;
-}
-
-static void on_look(void *arg);
-
-static void look_within(struct node *n, uint64_t ns)
-{
-	struct start_queue *all = n->queue;
-
-	if (all->timer && all->look_ns <= clock_mono_ns() + ns)
+	if (!t || !t->turn)
 		return;
-	loop_remove(all->timer);
-	all->look_ns = clock_mono_ns() + ns;
-	all->timer = loop_add_timer(n->loop, all->look_ns, on_look, n); /* without one, each second has a look */
+	if (t->request.wait == POLICY_WAIT_ROOM && is_stopped_now(t) && policy_register(t, t->request.wait) == 0) {
+		t->turn->is_stopped = false;
+		report_stop(t->turn, true);
+		return;
+	}
+	if (t->request.bytes || t->request.cpus_milli)
+		families_save_soon(n);
+	let_start(t->turn);
 }
 
-static void on_look(void *arg)
+void start_queue_refuse(struct node *n, const struct policy_action *a)
 {
-	struct node *n = arg;
-	struct start_queue *all = n->queue;
-	uint64_t calm;
+	struct tracked *t = tracked_find(n, (pid_t)a->job.pid);
+	const char *which = t && !t->request.stays && n->peers ? "the largest node" : "this node";
+	uint64_t has = (uint64_t)a->job.value;
+	struct policy_job job;
 
-	loop_remove(take_ptr(all->timer));
-	claims_look(n);
-	vacancies_unreserve(n);
-	if (all->n)
-		attend_all(n);
-	calm = clock_mono_ns() - all->begun_ns;
-	if (all->n || clock_mono_ns() < n->claims->begun_ns + WATCH_NS)
-		look_within(n, MIN(MAX(calm / LOOKS, EVERY_NS), RARELY_NS));
+	if (!t || !t->turn)
+		return;
+	job = t->request;
+	t->request = (struct policy_job){0};
+	if (a->job.why == POLICY_WHY_TOO_LARGE)
+		req_refuse(end_turn(t->turn), REASON_NODE_FULL, "a job of %s fits nowhere: %s can give it %s",
+			   say_bytes(job.bytes).s, which, say_bytes(has).s);
+	else if (a->job.why == POLICY_WHY_TOO_WIDE)
+		req_refuse(end_turn(t->turn), REASON_NODE_FULL, "a job for %s processors fits nowhere: %s%s has %s",
+			   say_milli(job.cpus_milli).s, which, job.bytes ? " with enough memory" : "",
+			   say_milli(has).s);
+	else
+		req_refuse(
+		    end_turn(t->turn), REASON_NODE_FULL,
+		    "a job of %s cannot start: no node that would take it has more than %s to spare, and no job's "
+		    "end would change that. Free some memory, or start it with --now",
+		    say_bytes(job.bytes).s, say_bytes(has).s);
+}
+
+bool start_queue_has_jobs(const struct node *n)
+{
+	return n->turns;
 }
 
 void start_queue_second(struct node *n)
 {
-	if (!n->queue->timer && (n->queue->n || n->claims->begun_ns))
-		on_look(n);
-}
-
-/* ---- coming and going -------------------------------------------------------------------------------------------- */
-
-static void client_gone(struct request *req, void *arg)
-{
-	struct turn *q = arg;
-
-	take_off_list(q->t->node->queue, q);
-	q->wish[0] = '\0';
-	claims_drop(q->t);
-	turn_begin(q);
-}
-
-static bool make_place(struct start_queue *all)
-{
-	struct turn **v = all->n < all->cap ? all->v : reallocarray(all->v, all->cap * 2 + 16, sizeof(*v));
-
-	if (v && all->n == all->cap)
-		all->cap = all->cap * 2 + 16;
-	all->v = v ? v : all->v;
-	return v;
-}
-
-void start_queue_ask(struct request *req, struct tracked *t, const char *wish, enum start_patience patience,
-		     uint64_t since_ns)
-{
-	struct node *n = t->node;
-	struct turn *q = make_place(n->queue) ? calloc(1, sizeof(*q)) : NULL;
 	uint64_t now = clock_mono_ns();
 
-	if (!q) {
-		req_refuse(req, REASON_INTERNAL, "out of memory");
+	for (struct turn *q = n->turns, *next; q; q = next) {
+		const struct sample_proc *p = sampler_find(&n->sampler, q->t->pid);
+
+		next = q->next;
+		mark_queued(q->t, true);
+		if (q->is_stopped || (p && p->state == 'T'))
+			report_stop(q, is_stopped_now(q->t));
+		if (now < q->due_ns)
+			continue;
+		if (q->t->request.wait != POLICY_WAIT_ROOM || !q->req->more) {
+			put_off(q);
+		} else {
+			q->due_ns = now + NOTICE_NS;
+			req_continue(q->req, reply_for(q->t, true));
+		}
+	}
+}
+
+/* ---- coming and going ------------------------------------------------------------------------------------------ */
+
+static void on_client_gone(struct request *req, void *turn)
+{
+	struct turn *q = turn;
+
+	q->t->request = (struct policy_job){0};
+	policy_process_gone(q->t);
+	req_reply(end_turn(q), nullptr);
+}
+
+void start_queue_ask(struct request *req, struct tracked *t)
+{
+	struct turn *q = calloc(1, sizeof(*q));
+	struct node *n = t->node;
+
+	start_queue_forget(t);
+	if (!q || policy_register(t, t->request.wait) < 0) {
+		free(q);
+		req_refuse(req, REASON_NODE_FULL,
+			   "this node has as many jobs as it can take; try again when some have ended");
 		return;
 	}
-	start_queue_forget(t);
-	placement_forget(t);
-	*q = (struct turn){.req = req, .t = t, .patience = patience};
-	q->due_ns = now + (patience == START_WITH_ROOM && req->more ? NOTICE_FIRST_NS : ANSWER_NS);
-	(void)snprintf(q->wish, sizeof(q->wish), "%s", wish);
-	if (!t->turn_ns)
-		t->turn_ns = since_ns ? MIN(since_ns, now) : now;
-	t->turn = n->queue->v[n->queue->n++] = q;
-	req->gone = client_gone;
+	*q = (struct turn){n->turns, &n->turns, req, t, clock_mono_ns() + ANSWER_NS};
+	if (q->next)
+		q->next->link = &q->next;
+	n->turns = t->turn = q;
+	req->gone = on_client_gone;
 	req->gone_arg = q;
-	if (n->queue->n == 1)
-		on_look(n);
-	else /* a look for each of a burst would take time by the square of its size */
-		look_within(n, EVERY_NS);
 }
 
 void start_queue_forget(struct tracked *t)
 {
-	if (!t->turn)
-		return;
-	take_off_list(t->node->queue, t->turn);
-	turn_put_off(t->turn);
+	if (t->turn)
+		put_off(t->turn);
 }
 
 void start_queue_free(struct node *n)
 {
-	struct start_queue *all = n->queue;
+	while (n->turns) {
+		struct policy_job *job = &n->turns->t->request;
 
-	loop_remove(take_ptr(all->timer));
-	while (all->n) {
-		struct turn *q = all->v[--all->n];
-
-		q->wish[0] = '\0';
-		(q->patience == START_WITH_ROOM ? turn_put_off : turn_begin)(q);
+		job->stays |= job->wait != POLICY_WAIT_ROOM;
+		(job->wait == POLICY_WAIT_ROOM ? put_off : let_start)(n->turns);
 	}
-	free(take_ptr(all->v));
-	all->cap = 0;
 }

@@ -29,6 +29,7 @@
 #include "node/host/offers.h"
 #include "peer_calls.h"
 #include "node/balance/policy.h"
+#include "node/balance/reservations.h"
 #include "questions.h"
 #include "node/core/random.h"
 #include "reach.h"
@@ -413,6 +414,8 @@ int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body
 	switch (h->type) {
 		ON(PEER_GOSSIP, peer_gossip, on_gossip(p, &m))
 		ON(PEER_OFFER, peer_offer, offers_offer(n, p, &m))
+		ON(PEER_RESERVE, peer_reserve, reservations_requested(n, p, &m))
+		ON(PEER_RESERVED, peer_reserved, reservations_answered(n, p, &m))
 		ON(PEER_JOB, peer_job, offers_job(n, &m))
 		ON(PEER_ACCEPT, peer_accept, on_accept(p, &m))
 		ON(PEER_REFUSE, peer_refuse, on_refuse(p, &m))

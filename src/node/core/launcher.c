@@ -15,7 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
-#include "node/process/call_rate.h"
+#include "node/process/measure.h"
 #include "launcher.h"
 #include "node.h"
 #include "random.h"
@@ -112,7 +112,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	}
 	if (h.type == WIRE_LAUNCH_IO &&
 	    wire_launch_io_decode(&io, bytes + WIRE_HEADER_SIZE, (size_t)k - WIRE_HEADER_SIZE) == 0) {
-		call_rate_told(n, io.processes);
+		measure_counts_came(n, io.processes);
 		return;
 	}
 	if (h.type != WIRE_LAUNCH_DONE ||

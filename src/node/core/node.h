@@ -83,14 +83,12 @@ struct node {
 	struct client_key *clients; /* cluster/clients.c */
 	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see balance/speed.c */
 
-	struct claims *claims;
-	struct start_queue *queue; /* programs that wait until they may begin */
-	struct vacancies *vacancies;
+	struct turn *turns; /* balance/start_queue.c */
+	struct loop_watch *round; /* balance/rounds.c */
 	struct choices *choices; /* process/automatic.c */
 	struct departure *departure; /* api/methods_cluster.c */
 	struct evictions *evictions;
 	struct exec_state *exec;
-	struct habits *habits; /* of this node's programs */
 	struct launcher *launcher;
 	struct metrics *metrics;
 	struct roster *roster; /* move/roster.c */

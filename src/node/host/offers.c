@@ -33,6 +33,7 @@
 #include "node/move/relink.h"
 #include "node/report/explain.h"
 #include "node/report/trial.h"
+#include "node/process/measure.h"
 
 #define OFFERS_MAX 64
 
@@ -329,8 +330,11 @@ static int admit_guest(struct node *n, const struct wire_peer_offer *w, struct c
 	if (offers_count(n) >= OFFERS_MAX)
 		return err_reason(e, REASON_BUSY, -EBUSY, "too many guests are on their way to %s", n->name);
 	admission_tell(n); /* a guest may just have made room */
+	measure_memory(n);
 	ev.offer.mig = w->mig;
 	wire_str_copy(ev.offer.from, sizeof(ev.offer.from), w->from);
+	memcpy(ev.offer.home, home, sizeof(home));
+	ev.offer.job = w->family;
 	ev.offer.from_load_milli = w->from_load_milli;
 	ev.offer.bytes = guest_memory_needed(n, w->bytes);
 	ev.offer.demand_milli = w->demand_milli;

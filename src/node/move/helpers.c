@@ -20,7 +20,6 @@
 #include "base/sock.h"
 #include "syscalls/syscalls.h"
 #include "wire/channel.h"
-#include "node/process/call_rate.h"
 #include "node/host/evict.h"
 #include "node/host/guest_memory.h"
 #include "node/core/control.h"
@@ -291,6 +290,7 @@ static void greet_shepherd(struct helper *h)
 		(void)snprintf(t->host, sizeof(t->host), "%s", h->host);
 		if (!h->forked)
 			lifecycle_known(t);
+		measure_report(t);
 	}
 	moves_helper_hello(h);
 }
@@ -357,15 +357,6 @@ static void take_served(struct helper *h, struct wire_list list)
 		h->n_served++;
 }
 
-static uint64_t kept_calls(const struct helper *h)
-{
-	uint64_t n = 0;
-
-	for (size_t i = 0; i < h->n_served; i++)
-		n += h->served[i].kept;
-	return n;
-}
-
 static uint64_t forwarded_polls(const struct helper *h)
 {
 	uint64_t n = 0;
@@ -378,16 +369,11 @@ static uint64_t forwarded_polls(const struct helper *h)
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
-	struct away_totals totals = {.ns = now,
-				     .cpu_us = m->cpu_us,
-				     .calls = m->calls,
-				     .bytes = m->bytes_in + m->bytes_out,
-				     .cost_us = m->cost_us};
+	struct away_totals totals = {.calls = m->calls, .bytes = m->bytes_in + m->bytes_out, .cost_us = m->cost_us};
 	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
 
 	h->cost_us = m->cost_us;
 	take_served(h, m->served);
-	totals.kept = kept_calls(h);
 	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
 		t->usage = (struct usage){0};
 	if (dt >= NSEC_PER_SEC / 4) {
@@ -432,17 +418,15 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		t->away_cpu_us = m->cpu_us;
 		t->away_cpu_sys_us = m->cpu_sys_us;
 	}
-	if (t && t->shepherd == h && m->state == HELPER_AWAY)
-		call_rate_note_away(t, &totals);
-	else if (t && t->shepherd == h) /* while t still says who has sent it away */
-		call_rate_note_end(t);
+	if (t && t->shepherd == h)
+		measure_away(t, &totals);
 	if (h->kind == HELPER_AGENT) {
 		bool came = !h->arrived_ns;
 
 		offers_helper_status(h);
 		if (came && h->arrived_ns) {
 			roster_note(h); /* now with its guest's names */
-			call_rate_tell_crowding(h);
+			policy_tell_crowding(h);
 		}
 		if (h->arrived_ns && h->home_reason == REASON_SPILLS)
 			guest_memory_give_budget(h);
@@ -481,8 +465,6 @@ static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
 			  sentence);
 	h->fate = m->process;
-	if (t && t->shepherd == h)
-		call_rate_note_end(t);
 	if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_LOST)
 		lifecycle_lost(h->node, pid, m->reason, why_lost(sentence));
 	else if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_DONE)
@@ -558,6 +540,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		struct wire_helper_writes_lost writes_lost;
 		struct wire_helper_channels channels;
 		struct wire_helper_safety safety;
+		struct wire_helper_checkpoint_due due;
 		struct wire_helper_spill spill;
 		struct wire_helper_went_back went_back;
 	} m;
@@ -591,6 +574,8 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		on_channels(h, &m.channels);
 	else if (type == WIRE_HELPER_SAFETY && wire_helper_safety_decode(&m.safety, body, len) == 0)
 		safety_heard(h, &m.safety);
+	else if (type == WIRE_HELPER_CHECKPOINT_DUE && wire_helper_checkpoint_due_decode(&m.due, body, len) == 0)
+		safety_due(h, m.due.is_due);
 	else if (type == WIRE_HELPER_SPILL && wire_helper_spill_decode(&m.spill, body, len) == 0)
 		spilling_heard(h, &m.spill);
 	else if (type == WIRE_HELPER_WENT_BACK && wire_helper_went_back_decode(&m.went_back, body, len) == 0)

@@ -10,7 +10,7 @@
 #include "wire/wire.h"
 #include "node/core/config.h"
 #include "node/host/bounds.h"
-#include "node/process/call_rate.h"
+#include "node/process/measure.h"
 #include "relink.h"
 #include "safety.h"
 #include "spilling.h"
@@ -52,9 +52,7 @@ struct helper {
 	uint64_t cpu_us, rss, calls, bytes_in, bytes_out;
 	uint32_t cpu_milli, calls_per_s;
 	uint64_t cost_us; /* a shepherd's: what calls have taken from its guest (SERVED) */
-	struct away_totals told,
-	    noted; /* a shepherd's: the latest, and those that process/call_rate.c has learnt from */
-	struct away_sums stay; /* what those amount to, apart from its program's start */
+	struct away_totals totals; /* a shepherd's, as measure_away() has had them */
 	uint32_t call_us; /* agent's: how long one takes that does not sleep */
 	uint32_t crowding; /* agent's: what it was told last */
 	uint64_t figures_spun_us; /* agent's: spin_us of HELPER_STATUS, */

@@ -19,21 +19,22 @@ uint64_t move_memory_bytes(const struct tracked *t)
 	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
 }
 
-/* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand or as a
- * stand-in is expected there. What the policy itself has ordered, it knows. Several hosts may have counted on the same
+/* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand
+ * is expected there. What the policy itself has ordered, it knows. Several hosts may have counted on the same
  * free memory of home, which is an error for those that come too late. */
 int move_count_begin(struct move *m, struct err *e)
 {
 	struct policy_event ev = {.now_ns = clock_mono_ns()};
 	struct policy_verdict v = {0};
 
-	if (m->dry_run || m->disk || (m->cause != MOVE_BY_HAND && m->cause != MOVE_STAND_IN && !m->home))
+	if (m->dry_run || m->disk || (m->cause != MOVE_BY_HAND && !m->home))
 		return 0;
 	if (m->home) {
 		ev.type = POLICY_EV_GUEST_OFFER;
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
-		ev.offer.bytes = move_memory_bytes(m->t);
+		/* homecoming_reserve() has the memory of the other returns counted. */
+		ev.offer.bytes = homecoming_judges(m->t, m->cause) ? 0 : move_memory_bytes(m->t);
 		ev.offer.features_ok = ev.offer.returning = true;
 		ev.offer.automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_STREAMS;
 	} else {

@@ -24,6 +24,14 @@ static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 	return s ? s->load_milli : 0;
 }
 
+/* Gossip knows the load of a host better than home does. */
+static uint32_t offered_load(const struct move *m)
+{
+	if (m->t->host[0])
+		return 0;
+	return m->t->offer_milli ? m->t->offer_milli : policy_offer_load(m->node->policy);
+}
+
 struct peer *move_connect(struct node *n, const char *to, struct err *e)
 {
 	struct policy_node_view v;
@@ -56,15 +64,14 @@ int move_send_offer(struct move *m, struct peer *p, struct err *e)
 				    .uid = m->t->ruid,
 				    .user = wire_str(named == 0 ? user.name : ""),
 				    .comm = wire_str(m->comm),
-				    .bytes = MAX(rss, claims_bytes(m->t)),
+				    .bytes = MAX(rss, policy_task_bytes(n->policy, m->pid)),
+				    .family = m->t->family,
 				    .rss = rss,
 				    .dry_run = m->dry_run,
 				    .automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_PLACED,
 				    .demand_milli = cpu_demand(n, m->t),
 				    .from = wire_str(m->from),
-				    .from_load_milli = m->t->host[0]             ? 0
-						       : m->cause == MOVE_PLACED ? m->t->placement.offer_milli
-										 : policy_offer_load(n->policy),
+				    .from_load_milli = offered_load(m),
 				    .home_mono_ns = clock_mono_ns()};
 
 	if (named == -EAGAIN) /* the host may refuse this user */

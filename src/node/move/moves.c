@@ -26,9 +26,7 @@
 #include "base/log.h"
 #include "base/say.h"
 #include "node/host/admission.h"
-#include "node/move/vacancies.h"
 #include "node/core/config.h"
-#include "freezing.h"
 #include "helpers.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
@@ -39,7 +37,6 @@
 #include "node/core/node.h"
 #include "node/balance/policy.h"
 #include "node/cluster/peers.h"
-#include "node/balance/placement.h"
 #include "node/process/processes.h"
 #include "node/process/shared_pages.h"
 #include "node/core/random.h"
@@ -106,7 +103,6 @@ unsigned moves_leaving(const struct node *n)
 /* host: "" for home. */
 static void set_place(struct tracked *t, const char *host)
 {
-	placement_leaves(t);
 	homecoming_moved(t);
 	(void)snprintf(t->host, sizeof(t->host), "%s", host);
 	t->arrived_ns = clock_mono_ns();
@@ -115,13 +111,15 @@ static void set_place(struct tracked *t, const char *host)
 	t->node->families_dirty = true;
 }
 
-/* Its host is free now, and asks for the next one before a sample could tell what this stay has shown. */
-static void note_return(struct tracked *t, unsigned reason)
+static enum policy_arrival arrival_for(unsigned reason)
 {
-	if (t->shepherd)
-		call_rate_note_end(t);
-	start_note_home(t);
-	returns_note(t, reason, clock_mono_ns() - t->arrived_ns);
+	if (reason == REASON_BALANCED)
+		return POLICY_ARRIVED_FOR_SPEED;
+	if (reason == REASON_EXEC)
+		return POLICY_ARRIVED_FOR_EXEC;
+	if (reason_kind(reason) == REASON_KIND_call || reason_kind(reason) == REASON_KIND_confine)
+		return POLICY_ARRIVED_FOR_CALL;
+	return POLICY_ARRIVED_OTHERWISE;
 }
 
 /* Notes where the process is, whoever said so. True: it was elsewhere before. */
@@ -135,13 +133,13 @@ static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reaso
 	if (!strcmp(t->host, name))
 		return false;
 	lifecycle_known(t); /* a child that was born on a host has no record until it moves */
-	if (!name[0])
-		note_return(t, reason);
 	set_place(t, name);
 	t->moves++;
 	if (!name[0])
 		t->last_home_reason = reason;
 	lifecycle_placed(t, reason, why, freeze_us);
+	t->measured.arrival = arrival_for(reason);
+	measure_report(t);
 	return true;
 }
 
@@ -170,11 +168,6 @@ static const struct {
     [MOVE_KEEPER] = {REASON_NO_ROOM, "it holds spilled pages of another process"},
     [MOVE_THAW] = {REASON_THAWED, "there is room for it again"},
 };
-
-static bool is_placement(enum move_cause cause)
-{
-	return cause == MOVE_WISHED || cause == MOVE_PLACED || cause == MOVE_TO_ROOM;
-}
 
 static void log_move(const struct move *m, const struct move_result *r)
 {
@@ -210,6 +203,7 @@ static unsigned confining_reason(const struct move_result *r)
 static void finish_move(struct move *m, struct move_result *r)
 {
 	struct node *n = m->node;
+	struct tracked *t = m->t;
 	move_fn fn = m->fn;
 	void *arg = m->arg;
 
@@ -236,7 +230,11 @@ static void finish_move(struct move *m, struct move_result *r)
 		*m->at_once = r->err;
 		*m->ended_at_once = true;
 	}
+	if (m->t && m->home && !m->dry_run && r->err.code)
+		homecoming_cancel(m->t);
 	move_free(m);
+	if (t)
+		measure_report(t);
 	if (fn)
 		fn(n, arg, r);
 	json_decref(r->refusals);
@@ -411,18 +409,33 @@ static bool fail_moved(struct move *m, const struct wire_helper_moved *w, struct
 	return true;
 }
 
+/* The owner hears of each process that Godwit freezes by its own decision. */
+static void note_frozen(struct tracked *t, const struct move *m)
+{
+	bool was_home = !strcmp(m->from, t->node->name);
+
+	t->frozen_until = m->cause == MOVE_BY_HAND ? UNTIL_MOVED : UNTIL_ROOM;
+	t->not_before_ns = 0;
+	measure_report(t);
+	families_save_soon(t->node);
+	families_save_now(t->node);
+	if (m->cause != MOVE_BY_HAND)
+		tty_notice_line(t,
+				"%s (process %d) %s %s, and no node has room for it. It is frozen on disk, and goes on "
+				"when one has %s free.",
+				t->comm, t->pid, was_home ? "does not fit beside the other jobs on" : "had to leave",
+				m->from, say_bytes(move_memory_bytes(t)).s);
+}
+
 /* Notes where it is now, also when nobody waits for it any more. */
 static void note_moved(struct tracked *t, const struct wire_helper_moved *w, const struct move *m)
 {
 	bool ordered = m && !w->error;
 	unsigned reason = ordered ? causes[m->cause].reason : t->shepherd->home_reason ?: w->reason;
 
-	if (ordered)
-		t->placement.last_move = is_placement(m->cause);
-	if (note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us))
-		t->balanced = ordered && reason == REASON_BALANCED;
+	(void)note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us);
 	if (ordered && m->disk)
-		freezing_done(t, m->cause, m->from);
+		note_frozen(t, m);
 	members_check_process(t);
 }
 
@@ -438,7 +451,6 @@ void moves_helper_went_back(struct helper *h, const struct wire_helper_went_back
 	(void)snprintf(text, sizeof(text), "%s is lost: %s; it repeats %s of work", t->host, why,
 		       say_us(w->repeated_us).s);
 	t->repeated_us = w->repeated_us;
-	t->balanced = false;
 	(void)note_place(t, wire_str(HOST_DISK), REASON_WENT_BACK, text, 0);
 }
 
@@ -539,7 +551,7 @@ static void order_if_it_fits(struct move *m)
 {
 	struct err e = {0};
 
-	if (homecoming_check(m->t, m->cause, &e) < 0)
+	if (homecoming_reserve(m->t, m->cause, &e) < 0)
 		fail_move(m, false, &e);
 	else
 		order_shepherd(m, MOVE_ORDERED);
@@ -580,8 +592,6 @@ void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept 
 	m->psk_len = a->psk.len;
 	if (a->psk.len)
 		memcpy(m->psk, a->psk.data, a->psk.len);
-	if (m->cause == MOVE_PLACED)
-		placement_accepted(m->t, m->to);
 	need_shepherd(m);
 }
 
@@ -695,8 +705,6 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		return NULL;
 	if (home && !dry_run && homecoming_check(t, cause, e) < 0)
 		return NULL;
-	if ((cause == MOVE_PLACED || cause == MOVE_BALANCE) && !dry_run && vacancies_allow(t, to, e) < 0)
-		return NULL;
 	if (!home && !disk && !t->host[0] && is_automatic(cause) && shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
 		return NULL;
 	if (!home && !disk) {
@@ -728,8 +736,6 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	(void)snprintf(m->to, sizeof(m->to), "%s", to);
 	n->moves = m;
 	t->move = m;
-	if (!dry_run && !is_placement(cause))
-		t->placement.begun[0] = '\0'; /* what was said when it began is of the past */
 	m->at_once = e;
 	m->ended_at_once = &ended;
 	if (move_count_begin(m, e) < 0)
@@ -744,6 +750,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 		make_offer(m);
 	if (ended)
 		return NULL;
+	measure_report(t);
 	m->at_once = NULL;
 	m->fn = fn;
 	m->arg = arg;
@@ -785,17 +792,15 @@ void moves_helper_lost(struct helper *h)
 	if (!t || t->shepherd != h)
 		return;
 	away = t->host[0] && !let_go;
-	placement_ends_away(t);
+	if (away)
+		measure_ended(t);
 	call_counts_keep(t);
 	t->shepherd = NULL;
 	if (let_go)
 		moves_place(t, wire_str(""), h->home_reason);
 	if (t->host[0])
 		set_place(t, "");
-	if (let_go && h->home_reason == REASON_EXEC)
-		placement_again(t);
-	if (let_go && h->home_reason == REASON_CALL_HOME)
-		placement_after_call(t);
+	measure_report(t);
 	tty_notice_ask(t);
 	if (!t->move || (!is_ordered(t->move) && t->move->state != MOVE_MEASURE))
 		return;

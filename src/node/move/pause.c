@@ -70,12 +70,20 @@ void pause_end(struct tracked *t)
 		send_order(t);
 }
 
+/* An earlier daemon has ordered the pause. The planner ends it when the job has room. */
+static void take_over_pause(struct tracked *t)
+{
+	t->pause.until_ns = clock_mono_ns() + ORDER_MS * NSEC_PER_MSEC;
+	t->is_paused = true;
+	measure_report(t);
+}
+
 void pause_shepherd_came(struct tracked *t)
 {
 	if (pause_is_on(t) || t->pause.launched_ns)
 		send_order(t);
 	else if (t->shepherd->state == HELPER_PAUSED)
-		t->pause.until_ns = clock_mono_ns() + ORDER_MS * NSEC_PER_MSEC;
+		take_over_pause(t);
 	t->pause.launched_ns = 0;
 }
 

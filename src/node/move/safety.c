@@ -9,6 +9,7 @@
 #include "base/say.h"
 #include "helpers.h"
 #include "move.h"
+#include "node/balance/policy.h"
 #include "node/core/control.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
@@ -105,6 +106,29 @@ void safety_heard(struct helper *h, const struct wire_helper_safety *m)
 		req_reply(take_request(s),
 			  json_pack("{s:I, s:b, s:I, s:o*}", "pid", (json_int_t)h->pid, "safe", s->safe || frozen,
 				    "bytes", (json_int_t)s->bytes, "why", s->why[0] ? json_text(s->why) : NULL));
+}
+
+static void send_turn(struct helper *h)
+{
+	(void)!helper_send(h, NODE_FRAME(h->node, helper_checkpoint_turn, &(struct wire_helper_checkpoint_turn){0}),
+			   -1);
+}
+
+void safety_due(struct helper *h, bool is_due)
+{
+	struct policy_event ev = {
+	    .type = POLICY_EV_CHECKPOINT, .now_ns = clock_mono_ns(), .checkpoint = {h->pid, is_due}};
+
+	if (policy_event(h->node, &ev, NULL) < 0 && is_due) /* The planner has no room for another task. */
+		send_turn(h);
+}
+
+void safety_give_turn(struct node *n, pid_t pid)
+{
+	const struct tracked *t = tracked_find(n, pid);
+
+	if (t && t->shepherd)
+		send_turn(t->shepherd);
 }
 
 /* Returns the instance that another shepherd of the user has, or -1. */

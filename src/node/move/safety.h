@@ -9,6 +9,7 @@
 #include "wire/wire.h"
 
 struct helper;
+struct node;
 struct loop_watch;
 struct request;
 struct tracked;
@@ -30,6 +31,8 @@ void safety_heard(struct helper *h, const struct wire_helper_safety *m);
 /* Returns the inotify instance for the process's shepherd, or -1. It counts against the limit of godwitd's user, not
  * of the process's, and is closed by the last safety_end() of its shepherds. */
 int safety_notifier(struct tracked *t);
+void safety_due(struct helper *h, bool is_due); /* HELPER_CHECKPOINT_DUE */
+void safety_give_turn(struct node *n, pid_t pid);
 void safety_end(struct helper *h); /* the shepherd has gone */
 void safety_order(struct tracked *t, struct request *req); /* a checkpoint; answers as the method Checkpoint */
 void safety_json(const struct tracked *t, json_t *to); /* adds `safe` and `safety` for one that has a host */

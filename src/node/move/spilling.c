@@ -21,8 +21,6 @@
 #define STEP_PART 3 /* each of which is this part of its node's room, */
 #define STEP_LEAST (8ULL << 20)
 #define AFTER_END_NS (5 * NSEC_PER_SEC) /* in which gossip tells why a node wanted to be rid of one */
-#define LEAVES_PERCENT 5 /* of home's memory: a larger process that may spill leaves, while a host still takes it */
-#define AGAIN_NS (10 * NSEC_PER_SEC)
 #define BLOCK_BYTES 65536.0
 
 bool spilling_is_on(const struct tracked *t)
@@ -72,7 +70,7 @@ static struct tracked *look_after(struct tracked *t, const struct wire_keeper_st
 	k->treat = TREAT_ALONE;
 	if (tracked_has_host(k) || k->move)
 		return k->move ? NULL : k;
-	if (!is_new || !homecoming_roomiest(t->node, STEP_PART * STEP_LEAST, t->host, to) ||
+	if (!is_new || !policy_roomiest(t->node->policy, STEP_PART * STEP_LEAST, t->host, to) ||
 	    !move_start(t->node, k, to, false, MOVE_KEEPER, on_keeper_moved, (void *)(intptr_t)k->pid, NULL))
 		(void)spilling_ends_keeper(k);
 	return NULL;
@@ -81,12 +79,12 @@ static struct tracked *look_after(struct tracked *t, const struct wire_keeper_st
 static void spread_store(struct tracked *t)
 {
 	struct spilling *s = &t->shepherd->spilling;
-	uint64_t placed = homecoming_spare(t->node), room;
+	uint64_t placed = policy_spare_bytes(t->node->policy), room;
 	const struct wire_keeper_state *there = NULL;
 	char to[NODE_NAME_MAX + 1];
 	bool settled = true;
 
-	room = homecoming_roomiest(t->node, STEP_PART * STEP_LEAST, t->host, to);
+	room = policy_roomiest(t->node->policy, STEP_PART * STEP_LEAST, t->host, to);
 	for (const struct wire_keeper_state *state = s->keepers; state < s->keepers + s->keepers_n; state++) {
 		const struct tracked *k = look_after(t, state);
 
@@ -157,23 +155,4 @@ void spilling_json(const struct tracked *t, json_t *to)
 				  json_pack("{s:I, s:f, s:o}", "bytes", (json_int_t)s->absent, "blocks_per_s",
 					    tracked_has_host(t) ? (double)s->per_s / BLOCK_BYTES : 0.0, "places",
 					    places));
-}
-
-/* Only a guest can spill. */
-static void send_away(struct node *n, struct tracked *t, void *arg)
-{
-	const struct sample_proc *p = t->protection.options & RUN_SPILL ? sampler_find(&n->sampler, t->pid) : NULL;
-	char to[NODE_NAME_MAX + 1];
-
-	if (!p || t->host[0] || t->move || t->treat == TREAT_ALONE ||
-	    p->rss < n->sampler.mem_total / 100 * LEAVES_PERCENT || clock_mono_ns() < t->not_before_ns ||
-	    !homecoming_roomiest(n, p->rss, "", to))
-		return;
-	t->not_before_ns = clock_mono_ns() + AGAIN_NS;
-	(void)move_start(n, t, to, false, MOVE_TO_ROOM, NULL, NULL, NULL);
-}
-
-void spilling_second(struct node *n)
-{
-	tracked_each(n, send_away, NULL);
 }

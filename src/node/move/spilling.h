@@ -26,6 +26,5 @@ bool spilling_is_on(const struct tracked *t);
 void spilling_heard(struct helper *h, const struct wire_helper_spill *m);
 bool spilling_ends_keeper(struct tracked *t); /* it is to leave its host. False: it is no keeper */
 void spilling_json(const struct tracked *t, json_t *to); /* adds `spill` */
-void spilling_second(struct node *n);
 
 #endif

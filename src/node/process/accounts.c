@@ -163,7 +163,7 @@ static double cluster_cpus(const struct node *n)
 	while (policy_node_next(n->policy, &cursor, &v))
 		if (v.health == POLICY_SELF ||
 		    (v.health == POLICY_ALIVE && !v.left && !(v.node->state & (POLICY_BLOCK | POLICY_FOREIGN))))
-			cpus += v.node->cpus_milli / 1000.0;
+			cpus += policy_logical_milli(v.node) / 1000.0;
 	return cpus;
 }
 

@@ -314,14 +314,16 @@ static bool is_over(const struct node *n, struct tracked *t)
 {
 	struct automatic *a = &t->automatic;
 	uint64_t now = clock_mono_ns();
+	bool has_other_program;
 
 	if (!a->program)
-		a->program = t->program.all;
+		a->program = t->measured.keys[0];
+	has_other_program = t->measured.keys[0] && a->program != t->measured.keys[0];
 	if (!a->busy_ns || t->looked_us >= a->busy_us + RESTS_US) {
 		a->busy_ns = now;
 		a->busy_us = t->looked_us;
 	}
-	return now > a->busy_ns + RESTS_NS || a->program != t->program.all || !is_on(n, t->ruid);
+	return now > a->busy_ns + RESTS_NS || has_other_program || !is_on(n, t->ruid);
 }
 
 /* One that home has no room for stays in its family, so that its host can still be rid of it. */

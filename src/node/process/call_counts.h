@@ -2,7 +2,7 @@
 /*
  * Which calls a process has made away from home, for `godwit why`.
  * Promise: the counts cover all its stays that this daemon has seen. A shepherd counts only its own stay, and ends when
- * the process comes home. Must not: serve the balancer, which has call_rate.c.
+ * the process comes home. Must not: serve the balancer, which has measure.c.
  */
 #ifndef GODWIT_NODE_CALL_COUNTS_H
 #define GODWIT_NODE_CALL_COUNTS_H

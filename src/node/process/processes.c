@@ -17,8 +17,6 @@
 #include "base/log.h"
 #include "base/threads.h"
 #include "node/host/admission.h"
-#include "call_rate.h"
-#include "estimates.h"
 #include "node/host/direct.h"
 #include "node/move/helpers.h"
 #include "node/core/json.h"
@@ -27,7 +25,6 @@
 #include "node/core/node.h"
 #include "processes.h"
 #include "node/balance/start_queue.h"
-#include "node/balance/placement.h"
 #include "node/balance/policy.h"
 #include "usage.h"
 
@@ -38,7 +35,7 @@
 #define SAVE_EVERY_NS (5 * NSEC_PER_SEC)
 
 struct processes {
-	struct tracked *by_pid[256];
+	struct tracked *by_pid[1024];
 	uint64_t saved_ns; /* families.json */
 };
 
@@ -103,11 +100,7 @@ static void tracked_free(struct tracked *t)
 	*p = t->next;
 	moves_process_gone(t);
 	start_queue_forget(t);
-	claims_end(t);
-	placement_forget(t);
-	children_forget(t);
-	if (t->family)
-		call_rate_remember(t);
+	policy_process_gone(t);
 	free(t->say);
 	free(t->call_counts.v);
 	if (t->shepherd) { /* it says HELPER_ENDED by itself */
@@ -208,6 +201,7 @@ static void tell_protection(struct tracked *t)
 	struct wire_helper_checkpoints m = {.percent = t->protection.has_share ? t->protection.percent
 									       : (uint8_t)set->node_checkpoints,
 					    .options = t->protection.options,
+					    .asks = true,
 					    .paid_ns = t->paid_ns,
 					    .directory = wire_str(set->node_checkpoint_directory.text),
 					    .out_device = t->protection.outputs[0],
@@ -255,7 +249,6 @@ static void join_family(struct tracked *t, const struct tracked *above)
 		t->treat = above->treat;
 	t->patience = above->patience;
 	t->protection = above->protection;
-	t->placement.last_move = above->placement.last_move; /* it may have been born where that one was placed */
 	t->node->families_dirty = true;
 }
 
@@ -263,14 +256,6 @@ static void join_family(struct tracked *t, const struct tracked *above)
 static bool passes_family(const struct tracked *above, const struct tracked *child)
 {
 	return above->family && (!above->automatic.is || (child && child->host[0]));
-}
-
-static void tell_policy_gone(struct tracked *t)
-{
-	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
-
-	policy_process_id(t->node, t, &ev.id);
-	(void)policy_event(t->node, &ev, NULL);
 }
 
 void family_leave(struct tracked *t)
@@ -283,8 +268,7 @@ void family_leave(struct tracked *t)
 	t->automatic = (struct automatic){0};
 	t->not_before_ns = 0;
 	t->node->families_dirty = true;
-	placement_forget(t);
-	tell_policy_gone(t);
+	policy_process_gone(t);
 }
 
 static bool is_root_or_same(uid_t a, uid_t b)
@@ -311,20 +295,36 @@ uint64_t family_mark_of(const struct tracked *root)
 	return family_mark_encode((struct family_mark){root->family, root->treat, root->patience});
 }
 
-void family_find(struct tracked *t)
+static const struct tracked *find_ancestor(const struct tracked *t)
 {
 	const struct tracked *above = NULL;
-	struct family_mark mark;
 	struct proc_stat st;
 	int depth = 0;
 
-	if (t->family || proc_read_stat(t->pid, &st) < 0)
-		return;
+	if (proc_read_stat(t->pid, &st) < 0)
+		return NULL;
 	while (!(above && above->family) && st.ppid > 1 && depth++ < ANCESTORS_MOST &&
 	       proc_read_stat(st.ppid, &st) == 0) {
 		above = tracked_find(t->node, st.pid);
 		above = above && above->start_time == st.start_time ? above : NULL;
 	}
+	return above;
+}
+
+pid_t family_above(const struct tracked *t)
+{
+	const struct tracked *above = find_ancestor(t);
+
+	return above && above->family != t->pid ? above->family : 0;
+}
+
+void family_find(struct tracked *t)
+{
+	const struct tracked *above = t->family ? NULL : find_ancestor(t);
+	struct family_mark mark;
+
+	if (t->family)
+		return;
 	if (above && passes_family(above, t) && !sample_is_godwit(t->comm))
 		join_family(t, above);
 	else if (!sample_is_unmovable(t->comm) && family_mark_read(t->pid, &mark))
@@ -344,10 +344,9 @@ struct tracked *family_child(struct tracked *above, pid_t pid)
  * changed. */
 static bool inherit_family(struct node *n, struct sample_proc *p)
 {
-	const struct tracked *above;
+	struct tracked *above;
 	struct sample_proc *parent;
 	struct tracked *t;
-	bool begins;
 
 	if (p->family || p->kernel || p->godwit || p->ppid <= 1)
 		return false;
@@ -358,17 +357,16 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 	above = tracked_find(n, parent->pid);
 	if (above && !passes_family(above, t))
 		return false;
-	begins = !t && !p->measured;
 	if (!t)
 		t = tracked_new(n, p->pid, p->start_time, p->comm);
 	if (!t)
 		return false;
-	if (above)
+	if (above) {
 		join_family(t, above);
+		above->measured.is_parent = true;
+	}
 	t->family = p->family = parent->family;
 	n->families_dirty = true;
-	if (begins)
-		placement_child(t);
 	return true;
 }
 
@@ -393,21 +391,17 @@ static void adopt_marked(struct node *n, struct sample_proc *p)
 {
 	struct family_mark mark;
 	struct tracked *t;
-	bool begins;
 
 	if (p->mark_read || p->family || p->kernel)
 		return;
 	p->mark_read = true;
 	if (sample_is_unmovable(p->comm) || !family_mark_read(p->pid, &mark) || is_nested(p->pid))
 		return;
-	begins = !p->measured && !tracked_find(n, p->pid);
 	t = tracked_get(n, p->pid, NULL);
 	if (!t || t->family)
 		return;
 	join_marked(t, &mark);
 	p->family = t->family;
-	if (begins)
-		placement_child(t);
 }
 
 /* A caller of Register need not take a mark. Its orphans are found as long as they stay in its process group. */
@@ -416,53 +410,12 @@ static void adopt_orphan(struct node *n, const struct sample_proc *p)
 	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
 	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
 	struct family_mark mark;
-	bool begins = !t;
 
 	if (!leader || !leader->family || leader->shares_group || (t && t->family) ||
 	    p->start_time < MAX(leader->start_time, leader->registered) || !is_orphan(n, p) ||
 	    family_mark_read(p->pid, &mark))
 		return;
-	t = family_child(leader, p->pid);
-	if (t && begins)
-		placement_child(t);
-}
-
-bool tracked_look(struct tracked *t, uint64_t cpu_us)
-{
-	struct program is;
-	bool other;
-
-	if (!program_read(t->pid, t->ruid, &is))
-		return false;
-	other = t->program.all && t->program.all != is.all;
-	if (other) {
-		call_rate_remember(t);
-		t->program_us = t->looked_us;
-		t->stays = (struct away_sums){0};
-		t->start = (struct start){0};
-		t->returns = (struct returns){0};
-	}
-	t->program = is;
-	if (cpu_us > t->looked_us)
-		t->looked_us = cpu_us;
-	return other;
-}
-
-uint64_t tracked_age_us(const struct tracked *t)
-{
-	return t->looked_us - t->program_us;
-}
-
-bool tracked_known(const struct tracked *t)
-{
-	return estimates_expect(t->node->habits, &t->program) > 0;
-}
-
-uint64_t tracked_expected_us(const struct tracked *t)
-{
-	uint64_t took = estimates_expect(t->node->habits, &t->program), age = tracked_age_us(t);
-
-	return took > 2 * age ? took - age : age;
+	(void)family_child(leader, p->pid);
 }
 
 void tracked_comm(const struct tracked *t, char ret[static 16])
@@ -492,9 +445,10 @@ unsigned tracked_confined(const struct tracked *t)
 void tracked_other_program(struct tracked *t)
 {
 	tracked_read_user(t);
-	(void)tracked_look(t, t->looked_us);
 	usage_clear(&t->usage);
-	t->calls_away_ns = t->calls_home = t->bytes_per_s = 0;
+	memset(t->measured.keys, 0, sizeof(t->measured.keys));
+	if (t->confined)
+		t->not_before_ns = t->failures = t->confined = 0;
 }
 
 /* Another name is another program, unless the process has only given itself a name. What it does at home is not
@@ -511,14 +465,10 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 	usage_add(&t->usage, &now, n->sampler.last_ns);
 	if (now.cpu_us > t->looked_us)
 		t->looked_us = now.cpu_us;
-	if (!t->host[0])
-		start_note_home(t);
 	if (t->family && t->ruid == 0) /* it may become another user without another program */
 		tracked_read_user(t);
 	if (strcmp(t->comm, p->comm) != 0)
 		tracked_other_program(t);
-	else if (t->family && !t->program.all)
-		(void)tracked_look(t, now.cpu_us);
 }
 
 /* Ends the record of a process that has gone, and refreshes those that are there. */
@@ -534,6 +484,8 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	}
 	if (p && p->start_time == t->start_time && !proc_has_ended(p->state, p->threads)) {
 		p->family = t->family;
+		if (t->turn)
+			return;
 		note_usage(n, t, p);
 		tracked_tell_shepherd(t);
 		(void)snprintf(t->comm, sizeof(t->comm), "%s", p->comm);
@@ -545,8 +497,6 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	/* A process that was registered since the sample is not in it yet. */
 	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)
 		return;
-	placement_ends_here(t);
-	tell_policy_gone(t);
 	n->families_dirty |= t->family != 0;
 	tracked_free(t);
 }
@@ -643,21 +593,19 @@ static void protection_load(struct tracked *t, const json_t *v)
 	t->protection = (struct protection){percent >= 0, (uint8_t)MIN(MAX(percent, 0), CHECKPOINT_PERCENT_MAX),
 					    (uint8_t)json_get_int(v, "options", 0)};
 	protection_set_outputs(&t->protection, json_object_get(v, "outputs"));
-	t->frozen_until = (enum frozen_until)json_get_int(v, "frozen_until", UNTIL_ROOM);
+	t->frozen_until = json_get_int(v, "frozen_until", UNTIL_ROOM) == UNTIL_MOVED ? UNTIL_MOVED : UNTIL_ROOM;
 }
 
 static void save_one(struct node *n, struct tracked *t, void *arg)
 {
-	bool runs = claim_runs(&t->claim);
-
-	if (t->family || t->treat != TREAT_AUTO || tracked_on_disk(t))
+	if (!t->turn && (t->family || t->treat != TREAT_AUTO || tracked_on_disk(t)))
 		(void)json_array_append_new(
-		    arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b, s:I, s:i, s:o}", "pid", t->pid, "start",
-				   (json_int_t)t->start_time, "family", t->family, "treat", treat_word(t->treat),
-				   "patience", (int)t->patience, "registered", (json_int_t)t->registered,
-				   "shares_group", t->shares_group, "auto", t->automatic.is, "memory",
-				   (json_int_t)(runs ? t->claim.asked_bytes : 0), "cpus_milli",
-				   runs ? (int)t->claim.asked_milli : 0, "protection", protection_json(t)));
+		    arg, json_pack("{s:i, s:I, s:i, s:s, s:i, s:I, s:b, s:b, s:I, s:i, s:b, s:o}", "pid", t->pid,
+				   "start", (json_int_t)t->start_time, "family", t->family, "treat",
+				   treat_word(t->treat), "patience", (int)t->patience, "registered",
+				   (json_int_t)t->registered, "shares_group", t->shares_group, "auto", t->automatic.is,
+				   "memory", (json_int_t)t->request.bytes, "cpus_milli", (int)t->request.cpus_milli,
+				   "paused", t->is_paused, "protection", protection_json(t)));
 }
 
 void families_save(struct node *n)
@@ -703,10 +651,29 @@ static void load_one(struct node *n, const json_t *v)
 	t->registered = (uint64_t)json_get_int(v, "registered", 0);
 	t->shares_group = json_is_true(json_object_get(v, "shares_group"));
 	t->automatic.is = json_is_true(json_object_get(v, "auto"));
-	t->claim.asked_bytes = (uint64_t)json_get_int(v, "memory", 0);
-	t->claim.asked_milli = (uint32_t)json_get_int(v, "cpus_milli", 0);
-	if (t->claim.asked_bytes || t->claim.asked_milli)
-		claims_begin(t);
+	t->request.bytes = (uint64_t)json_get_int(v, "memory", 0);
+	t->request.cpus_milli = (uint32_t)json_get_int(v, "cpus_milli", 0);
+	t->is_paused = json_is_true(json_object_get(v, "paused"));
+}
+
+static void register_job(struct node *n, struct tracked *t, void *arg)
+{
+	if (t->family == t->pid && !t->turn && (t->request.bytes || t->request.cpus_milli || t->is_paused))
+		(void)policy_register(t, t->is_paused ? POLICY_WAIT_PAUSED : POLICY_WAIT_OVER);
+}
+
+/* The new planner gives its own orders to pause. */
+static void report_task(struct node *n, struct tracked *t, void *arg)
+{
+	t->is_paused = false;
+	measure_poll(t, false, clock_mono_ns());
+	measure_report(t);
+}
+
+void families_tell_planner(struct node *n)
+{
+	tracked_each(n, register_job, NULL);
+	tracked_each(n, report_task, NULL);
 }
 
 void families_load(struct node *n)
@@ -726,6 +693,7 @@ void families_load(struct node *n)
 		json_array_foreach(json_object_get(doc, "processes"), i, v) load_one(n, v);
 	}
 	json_decref(doc);
+	families_tell_planner(n);
 }
 
 static void free_one(struct node *n, struct tracked *t, void *arg)

@@ -8,20 +8,13 @@
 #include "base/err.h"
 #include "policy/policy.h"
 #include "wire/wire.h"
-#include "call_rate.h"
 #include "node/core/config.h"
-#include "estimates.h"
 #include "node/move/homecoming.h"
 #include "accounts.h"
 #include "automatic.h"
 #include "call_counts.h"
 #include "job.h"
-#include "node/process/claims.h"
-#include "node/balance/locality.h"
-#include "children.h"
-#include "node/balance/placement.h"
-#include "node/balance/returns.h"
-#include "start.h"
+#include "measure.h"
 #include "usage.h"
 
 struct helper;
@@ -46,7 +39,7 @@ struct pause_order {
 	bool may_relaunch; /* A shepherd that ends is replaced at once, but only once for each pause_begin(). */
 };
 
-enum frozen_until { UNTIL_ROOM, UNTIL_MUCH_ROOM, UNTIL_MOVED };
+enum frozen_until { UNTIL_ROOM, UNTIL_MOVED = 2 }; /* families.json has these numbers */
 
 /* A process at home that Godwit cares for: of a family, or touched by hand. Lives until the process has gone. */
 struct tracked {
@@ -86,20 +79,7 @@ struct tracked {
 	struct pause_order pause;
 	struct charged charged;
 	struct usage usage; /* lately; since the last exec that was seen */
-	/* calls for a second of CPU time */
-	uint64_t calls_away, calls_away_ns; /* forwarded, and when that was seen; 0: never, of this program */
-	uint64_t call_us; /* policy_call_us() of its last host; 0: it has had none */
-	uint64_t calls_away_age_us; /* its tracked_age_us() then */
-	struct away_sums stays; /* of all seconds that its program was away */
-	struct start start;
-	struct returns returns;
-	bool balanced; /* it is where it is by the policy's choice */
-	uint64_t calls_home; /* that it would forward, by what it reads and writes at home */
-	uint64_t bytes_per_s; /* that it has read and written lately, in a second of CPU time */
-	pid_t stand_in; /* is on its way to this one's host (balance/exchange.c); 0: none */
-	struct policy_io io; /* that in all, */
-	uint64_t io_cpu_us; /* and its CPU time then */
-	uint64_t io_asked_us; /* its CPU time when the question was asked */
+	struct measured measured;
 	uint64_t away_cpu_us, away_cpu_sys_us; /* CPU time used on hosts, as the shepherds said */
 	struct job job; /* while it is away: job_limits.c */
 	uint64_t job_looked_ns;
@@ -107,14 +87,12 @@ struct tracked {
 		uint32_t cpu_milli;
 		uint64_t ns;
 	} job_told;
-	struct locality locality;
-	struct program program; /* what it executed when that was looked at last */
-	uint64_t program_us, looked_us; /* its CPU time when that began, and as known last */
-	struct claim claim;
-	struct turn *turn; /* its place in the start queue; NULL: it has none */
-	uint64_t turn_ns; /* since when it waits for its turn; 0: it does not */
-	struct children_watch watch;
-	struct placement placement;
+	uint64_t looked_us; /* its CPU time on all nodes, as known last */
+	struct policy_job request; /* of a root: what `godwit run` has asked for */
+	struct turn *turn; /* its call in the start queue; NULL: it has none */
+	bool was_warned; /* `godwit run` has said that the named node cannot be had */
+	bool is_paused; /* by the planner's order */
+	uint32_t offer_milli; /* the load that the planner wants in its next offer; 0: this node's own */
 	char *say; /* tty_notice.c: lines that wait; NULL: none */
 	uint64_t say_asked_ns;
 	struct node *node;
@@ -124,7 +102,6 @@ struct proc_stat;
 
 struct processes *processes_new(void); /* NULL: out of memory */
 struct tracked *tracked_find(const struct node *n, pid_t pid);
-uint64_t tracked_age_us(const struct tracked *t); /* CPU time of its present program, as known last */
 /* The process's record; made when there is none. NULL with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
 /* The stat of a process that a user has named: the id of a thread is refused. */
@@ -139,14 +116,8 @@ uint64_t family_mark_of(const struct tracked *root); /* base/family_mark.h */
 void family_take_leader(struct tracked *root);
 void family_find(
     struct tracked *t); /* it joins that of an ancestor now, if it has none, instead of at the next sample */
+pid_t family_above(const struct tracked *t); /* that of its nearest ancestor with one; 0: there is none */
 struct tracked *family_child(struct tracked *above, pid_t pid); /* joins the family; NULL: it has ended, or no memory */
-/* It has used so much CPU time, on all nodes. True: it executes another program than when that was asked last; what the
- * old one took is remembered. */
-bool tracked_look(struct tracked *t, uint64_t cpu_us);
-bool tracked_known(const struct tracked *t); /* is it remembered what its program took before? */
-/* CPU time that it is expected to need yet: what its program took before says more than its age, as long as it is
- * young. */
-uint64_t tracked_expected_us(const struct tracked *t);
 void tracked_comm(const struct tracked *t, char ret[static 16]); /* as it is now; t->comm is that of the last sample */
 bool tracked_ended_unseen(const struct tracked *t); /* it has come and gone since the last sample */
 void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
@@ -159,6 +130,7 @@ void tracked_tell_shepherd(struct tracked *t); /* the settings that it lacks, if
 void tracked_read_user(struct tracked *t); /* anew: it may have changed */
 void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
 void families_load(struct node *n); /* after a restart */
+void families_tell_planner(struct node *n); /* a new one, of the jobs that have started */
 void families_save(struct node *n); /* when dirty */
 void families_save_soon(struct node *n); /* with the next sample: for a root or a pin, of which no parent would tell */
 void families_save_now(struct node *n); /* however lately that was done */

@@ -8,7 +8,6 @@
 #include "base/say.h"
 #include "node/host/admission.h"
 #include "node/balance/start_queue.h"
-#include "node/process/call_rate.h"
 #include "node/move/helpers.h"
 #include "node/core/json.h"
 #include "lifecycle.h"
@@ -30,11 +29,11 @@
 static void put_load(const struct policy_node *v, const char *who, uint64_t load_milli, char *buf, size_t cap)
 {
 	uint64_t programs = policy_programs(load_milli, v->cpus_milli, v->speed);
+	uint32_t cpus = policy_logical_milli(v);
 
 	(void)snprintf(buf, cap, "%s has %s program%s for its %s%sprocessor%s", who, say_milli(programs).s,
-		       programs >= 950 && programs < 1050 ? "" : "s",
-		       v->cpus_milli == 1000 ? "" : say_milli(v->cpus_milli).s, v->cpus_milli == 1000 ? "" : " ",
-		       v->cpus_milli == 1000 ? "" : "s");
+		       programs >= 950 && programs < 1050 ? "" : "s", cpus == 1000 ? "" : say_milli(cpus).s,
+		       cpus == 1000 ? "" : " ", cpus == 1000 ? "" : "s");
 }
 
 /* The node that a reason is about, and its name. */
@@ -146,7 +145,9 @@ double explain_gain(const struct node *n, const struct tracked *t, const char *f
 
 	if (!demand) /* what does not compute gets no faster */
 		return 0;
-	return policy_gain(n->policy, from, to, demand, cpu, h ? h->calls_per_s : tracked_calls(t, cpu)) / 1000.0;
+	return policy_gain(n->policy, from, to, demand, cpu,
+			   h ? h->calls_per_s : policy_task_calls(n->policy, t->pid)) /
+	       1000.0;
 }
 
 /* To the policy, a shell that has waited for hours is young. */
@@ -203,9 +204,11 @@ static unsigned why_home(const struct node *n, const struct tracked *t, char *bu
 		return automatic_reason(n, t);
 	if (just_back && reason_kind(t->last_home_reason) == REASON_KIND_call)
 		return t->last_home_reason;
-	if (returns_keep_home(t) && reason_kind(t->returns.reason) == REASON_KIND_confine)
-		return t->returns.reason;
 	reason = why_policy(n, t, buf, cap);
+	if (reason == REASON_IO_BOUND && reason_kind(t->last_home_reason) == REASON_KIND_confine) {
+		buf[0] = '\0';
+		return t->last_home_reason;
+	}
 	if (reason != REASON_NO_BETTER || !explain_is_too_wide(n, t))
 		return reason;
 	buf[0] = '\0';

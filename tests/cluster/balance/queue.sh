@@ -118,6 +118,39 @@ processors() {
 	says "a job may queue jobs of its own" 0 inner on n1 timeout 60 godwit run --home --queue sh -c 'godwit run --home --queue echo inner; true'
 }
 
+# Neither a guest that needs home for a call nor a job that cannot leave takes the memory of the job at home.
+needs_home() {
+	two_nodes --memory 500M
+	job resident games 260 "" --memory 280M
+	begins resident
+	local holds=${holds/while not/'import mmap
+while not os.path.exists(sys.argv[1] + "/call"): threading.Event().wait(0.1)
+shared = mmap.mmap(-1, 4096)
+open(sys.argv[1] + "/called", "w").close()
+while not'}
+	job caller games 260 "" --memory 280M
+	begins caller
+	expect_soon "its size is known" n1 Processes '{}' "$(row caller)['node'] == 'n2' and $(row caller)['memory'] > 250 << 20"
+	: >"$work/caller/call"
+	logs "its call waits for room" n1 "(python3) stays on n2: it needs"
+	godwit sandbox kill n1 daemon
+	expect_soon "the next daemon keeps it there" n1 Processes '{}' "$(row caller).get('there_s', 0) > 2 and $(row caller)['node'] == 'n2'"
+	let_end resident
+	wait_for "and is made when there is some" 60 test -e "$work/caller/called"
+
+	# The call is io_setup.
+	holds="import ctypes, os; ctypes.CDLL(None).syscall(206 * (os.uname().machine == 'x86_64'), 1, ctypes.byref(ctypes.c_ulong())); $holds"
+	job confined games 260 "" --memory 280M
+	: >"$work/confined/call"
+	waits_paused() { expect_soon "$1" n1 Processes '{}' "'is paused' in $(row confined).get('why', '')"; }
+	waits_paused "a job that cannot leave is paused"
+	godwit sandbox kill n1 daemon
+	waits_paused "also for the next daemon"
+	let_end caller
+	begins confined
+	let_end confined
+}
+
 # Together they need several times what the cluster has.
 burst() {
 	local jobs=${GODWIT_FULL:+150}
@@ -132,6 +165,7 @@ burst() {
 aside starving
 aside learnt
 aside processors
+aside needs_home
 if sanitized; then echo "no burst: helpers with sanitizers need more memory than the queue counts for them"; else aside burst; fi
 memory
 result

@@ -120,17 +120,14 @@ workers() {
 	is "before a costly one would get another try" yes "$(on n1 awk '{ print $14 + $15 < 550 ? "yes" : $14 + $15 " ticks" }' "/proc/$pid/stat")"
 	on n1 kill "$pid" "$crowd"
 
-	echo "# short tasks leave between two samples, also long after their starter has begun, and from its threads"
-	# shellcheck disable=SC2016 # perl's own. Tasks of nearly equal length may keep their phase, and so miss a fifth.
+	echo "# short tasks leave, also long after their starter has begun, and from its threads"
+	# shellcheck disable=SC2016 # perl's own
 	start tasks n1 setsid godwit run "$python" -IS -c 'import subprocess, threading
 def work():
-    while True: subprocess.run(["perl", "-e", "$end = 0.3 + rand 0.5; do { 1 for 1 .. 3e6 } until (times)[0] > $end"])
+    while True: subprocess.run(["perl", "-e", "do { 1 for 1 .. 3e6 } until (times)[0] > 0.8"])
 for _ in 1, 2: threading.Thread(target=work).start()'
-	local fifths="[x['time_us'] // 200000 % 5 for x in r['events']
-		if x['event'] == 'moved' and x['family'] == $pid and x['time_us'] > ${EPOCHREALTIME/[.,]/} + 3000000]"
-	# Twenty random moments miss a fifth once in 17 runs, and a busy machine makes few moves in a minute.
-	for n in 10 20 30 40; do until_ n1 History '{}' "len(set($fifths)) == 5 or len($fifths) >= $n" >/dev/null 2>&1 || break; done
-	expect_soon "they do in each fifth of a second" n1 History '{}' "len(set($fifths)) == 5"
+	expect_soon "several do, as new programs" n1 History '{}' \
+		"sum(x['event'] == 'moved' and x['family'] == $pid and 'new program' in x['why'] for x in r['events']) >= 3"
 	on n1 kill -TERM -- "-$pid"
 
 	echo "# an orphan belongs to the family that leads its process group"

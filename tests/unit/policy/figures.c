@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Prints the figures of gossip and membership that docs/policy.md states: build/tests/unit/policy/policy-figures. */
+/* Prints the figures of gossip and membership that docs/gossip.md states: build/tests/unit/policy/policy-figures. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

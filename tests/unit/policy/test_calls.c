@@ -62,38 +62,6 @@ static void a_process_is_treated_as_its_user_says(void **state)
 	cluster_free(c);
 }
 
-static void a_calling_guest_returns_when_home_is_free(void **state)
-{
-	struct cluster *c = cluster_pair();
-	unsigned stays = cluster_proc(c, 0), goes = cluster_proc(c, 0), quiet;
-	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE};
-
-	c->proc[stays].flags = 0;
-	cluster_run(c, 10000);
-	assert_int_equal(c->proc[goes].node, 1);
-	c->proc[goes].calls = 2000; /* loses a fifth of its time */
-	cluster_run(c, 30000);
-	assert_int_equal(c->proc[goes].node, 1); /* home is busy: half a CPU there would be less */
-	ev.id = cluster_id(c, stays, 0);
-	cluster_event(c, 0, &ev);
-	c->proc[stays].used = false;
-	cluster_run(c, 40000);
-	assert_int_equal(c->proc[goes].node, 0);
-	assert_int_equal(c->proc[goes].moves, 2);
-	/* one that makes no calls has no reason to go back */
-	quiet = cluster_proc(c, 0);
-	c->proc[goes].flags |= POLICY_PROC_PINNED;
-	cluster_run(c, 20000);
-	assert_int_equal(c->proc[quiet].node, 1);
-	ev.id = cluster_id(c, goes, 0);
-	cluster_event(c, 0, &ev);
-	c->proc[goes].used = false;
-	cluster_run(c, 60000);
-	assert_int_equal(c->proc[quiet].node, 1);
-	cluster_free(c);
-}
-
-/* A hundred calls of 10 ms leave no time to compute, though a hundred a second are few. */
 static void slow_calls_count_for_more(void **state)
 {
 	struct policy_params par = {.call_us = 100};
@@ -236,7 +204,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(forwarded_calls_keep_a_process_home),
 	    cmocka_unit_test(a_process_is_treated_as_its_user_says),
-	    cmocka_unit_test(a_calling_guest_returns_when_home_is_free),
 	    cmocka_unit_test(slow_calls_count_for_more),
 	    cmocka_unit_test(a_call_bound_guest_returns_to_a_busy_home),
 	    cmocka_unit_test(a_guest_that_loses_need_not_stay_its_time),

@@ -6,8 +6,13 @@
 #include <cmocka.h>
 #include "cluster.h"
 
-static const struct policy_away reader = {
-    .host = "n1", .bytes_per_s = 200 * MIB, .expected_us = 2000000, .rss = 4 * MIB, .cpu_milli = 1000};
+/* A task of n0 that computes on n1, and reads so much there. */
+struct reader {
+	uint64_t bytes_per_s, cpu_us, rss;
+	uint32_t cpu_milli;
+};
+
+static const struct reader reader = {.bytes_per_s = 200 * MIB, .cpu_us = 2000000, .rss = 4 * MIB, .cpu_milli = 1000};
 
 /* Process 0 computes on n0, and process 1 keeps n1 busy in the reader's stead. */
 static struct cluster *busy_pair(uint32_t cpus_milli)
@@ -23,14 +28,39 @@ static struct cluster *busy_pair(uint32_t cpus_milli)
 	return c;
 }
 
-static bool has_stand_in(struct cluster *c, struct policy_away a)
+/* The reader runs for three seconds. Is process 0 then sent to its host? This frees the cluster. */
+static bool has_stand_in(struct cluster *c, struct reader r)
 {
-	struct policy_id id;
+	struct policy_id stand_in = cluster_id(c, 0, 0), id = {.pid = 1};
+	struct policy_event ev;
+	bool is_sent;
 
-	if (!policy_stand_in(c->node[0].policy, &a, &id))
-		return false;
-	assert_int_equal(id.pid, cluster_id(c, 0, 0).pid);
-	return true;
+	for (uint64_t s = 0; s < 3; s++) {
+		cluster_run(c, 1000);
+		ev = (struct policy_event){.type = POLICY_EV_TASK,
+					   .task = {.pid = id.pid,
+						    .job = id.pid,
+						    .flags = POLICY_TASK_SAMPLED,
+						    .cpu_milli = r.cpu_milli,
+						    .cpu_us = r.cpu_us + s * r.cpu_milli * 1000,
+						    .rss = r.rss,
+						    .carried_bytes = s * r.bytes_per_s / 1000 * r.cpu_milli,
+						    .arrival = POLICY_ARRIVED_FOR_SPEED,
+						    .host = "n1"}};
+		cluster_event(c, 0, &ev);
+	}
+	ev = (struct policy_event){
+	    .type = POLICY_EV_TASK,
+	    .task = {.pid = stand_in.pid, .start_time = stand_in.start_time, .job = stand_in.pid}};
+	cluster_event(c, 0, &ev);
+	cluster_event(c, 0, &(struct policy_event){.type = POLICY_EV_PLAN});
+	is_sent = c->act.n == 1 && c->act.a[0].type == POLICY_DO_MOVE && c->act.a[0].move.motive == POLICY_STAND_IN;
+	if (is_sent) {
+		assert_int_equal(c->act.a[0].move.id.pid, stand_in.pid);
+		assert_string_equal(c->act.a[0].move.to, "n1");
+	}
+	cluster_free(c);
+	return is_sent;
 }
 
 static void one_that_streams_leaves_last(void **state)
@@ -62,74 +92,55 @@ static void those_that_stream_spread_if_there_are_no_others(void **state)
 
 static void an_exchange_must_pay_for_both_moves(void **state)
 {
-	struct cluster *c = busy_pair(1000);
-	struct policy_away a = reader;
+	struct reader r = reader;
+	struct cluster *c;
 
-	assert_true(has_stand_in(c, a));
-	a.bytes_per_s = 40 * MIB;
-	a.expected_us *= 1000;
-	assert_false(has_stand_in(c, a));
-	a = reader;
-	a.expected_us = 200000;
-	assert_false(has_stand_in(c, a));
-	a = reader;
-	a.rss = 200 * MIB;
-	assert_false(has_stand_in(c, a));
-	c->proc[0].rss = 200 * MIB;
-	cluster_run(c, 2000);
+	assert_true(has_stand_in(busy_pair(1000), r));
+	r.bytes_per_s = 40 * MIB;
+	r.cpu_us *= 1000;
+	assert_false(has_stand_in(busy_pair(1000), r));
+	r = reader;
+	r.rss = 400 * MIB;
+	assert_false(has_stand_in(busy_pair(1000), r));
+	c = busy_pair(1000);
+	c->proc[0].rss = 400 * MIB;
 	assert_false(has_stand_in(c, reader));
-	a.expected_us *= 10;
-	assert_true(has_stand_in(c, a));
-	a.expected_us = UINT64_MAX;
-	a.bytes_per_s = UINT64_MAX;
-	assert_true(has_stand_in(c, a));
-	a.rss = c->node[0].config.mem_total; /* home could not take it */
-	assert_false(has_stand_in(c, a));
-	cluster_free(c);
 }
 
 static void helpers_on_free_cpus_cost_nothing(void **state)
 {
-	struct cluster *c = busy_pair(2000);
-
-	assert_false(has_stand_in(c, reader));
-	cluster_free(c);
+	assert_false(has_stand_in(busy_pair(2000), reader));
 }
 
 static void an_exchange_keeps_the_loads(void **state)
 {
 	struct cluster *c = busy_pair(1000);
-	struct policy_away a = reader;
+	struct reader r = reader;
 
-	a.cpu_milli = 250;
-	assert_false(has_stand_in(c, a));
+	r.cpu_milli = 250;
+	assert_false(has_stand_in(busy_pair(1000), r));
 	for (unsigned i = 0; i < 3; i++)
 		c->proc[cluster_proc(c, 1)].flags = 0;
 	c->proc[1].flags = 0;
 	cluster_run(c, 5000);
-	assert_true(has_stand_in(c, a)); /* it wants a whole CPU there */
-	cluster_free(c);
+	assert_true(has_stand_in(c, r)); /* The reader wants a whole processor there. */
 }
 
 static void a_stand_in_is_one_that_the_balancer_could_send(void **state)
 {
 	static const uint32_t against[] = {POLICY_PROC_STREAMS, POLICY_PROC_PINNED, POLICY_PROC_IO, POLICY_PROC_BUSY,
 					   POLICY_PROC_STARTING};
-	struct cluster *c = busy_pair(1000);
+	struct cluster *c;
 
 	for (size_t i = 0; i < sizeof(against) / sizeof(*against); i++) {
+		c = busy_pair(1000);
 		c->proc[0].flags = POLICY_PROC_FAMILY | against[i];
-		cluster_run(c, 2000);
 		assert_false(has_stand_in(c, reader));
 	}
-	c->proc[0].flags = POLICY_PROC_FAMILY;
+	c = busy_pair(1000);
 	c->proc[0].calls = 2000;
 	cluster_run(c, 5000);
 	assert_false(has_stand_in(c, reader));
-	c->proc[0].calls = 0;
-	cluster_run(c, 10000);
-	assert_true(has_stand_in(c, reader));
-	cluster_free(c);
 }
 
 static void an_administrator_stops_exchanges(void **state)
@@ -140,9 +151,7 @@ static void an_administrator_stops_exchanges(void **state)
 		struct cluster *c = busy_pair(1000);
 
 		cluster_event(c, node, &ev);
-		cluster_run(c, 3000);
 		assert_false(has_stand_in(c, reader));
-		cluster_free(c);
 	}
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A neighbour that lies or is mad. Each second it tells every node something untrue; what the others then decide is
- * what they decide without it, or keeps to the bound that docs/policy.md states.
+ * what they decide without it, or keeps to the bound that docs/gossip.md states.
  */
 #include <errno.h>
 #include <setjmp.h>

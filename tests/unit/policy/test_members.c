@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * How fresh, how dear and how sure gossip is: the ages and costs that are promised, and who is held for dead, when
- * messages are lost and nodes are slow. The figures of docs/policy.md come from figures.c beside this.
+ * messages are lost and nodes are slow. The figures of docs/gossip.md come from figures.c beside this.
  */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -295,39 +295,15 @@ static void a_decision_looks_at_a_part_of_many(void **state)
 	assert_in_range(worst, 1, 20);
 }
 
-/* Four at once, which run for so many ms and end; how many of them have begun on n1. */
-static unsigned burst_of_four(struct cluster *c, uint64_t first, unsigned ms)
+/* One of n0's tasks arrives on n1, and ends there at once. */
+static void ends_on_n1(struct cluster *c, struct policy_id id)
 {
-	struct policy_event placed[4];
-	unsigned i, away = 0;
+	struct policy_event ev = {.type = POLICY_EV_TASK,
+				  .task = {.pid = id.pid, .start_time = id.start_time, .host = "n1"}};
 
-	for (i = 0; i < 4; i++) {
-		struct policy_event ev = {.type = POLICY_EV_PLACE, .place.token = first + i};
-
-		cluster_event(c, 0, &ev);
-		placed[i] = (struct policy_event){.type = POLICY_EV_PLACED, .placed.token = first + i};
-		memcpy(placed[i].placed.at, c->act.a[0].place.to, sizeof(placed[i].placed.at));
-		if (!strcmp(placed[i].placed.at, "n1")) {
-			away++;
-			cluster_event(c, 0, &placed[i]);
-		}
-	}
-	cluster_run(c, ms);
-	for (i = 0; i < 4; i++) {
-		placed[i].placed.ended = true;
-		cluster_event(c, 0, &placed[i]);
-	}
-	return away;
-}
-
-static void one_burst_after_the_other_is_spread(void **state)
-{
-	struct cluster *c = cluster_pair();
-
-	cluster_run(c, 5000);
-	for (uint64_t i = 0; i < 12; i++)
-		assert_int_equal(burst_of_four(c, 1 + 4 * i, 100 + 200 * (unsigned)i), 2);
-	cluster_free(c);
+	cluster_event(c, 0, &ev);
+	ev = (struct policy_event){.type = POLICY_EV_PROCESS_GONE, .id = id};
+	cluster_event(c, 0, &ev);
 }
 
 static uint32_t expected_at_n1(const struct cluster *c)
@@ -350,8 +326,7 @@ static void one_that_ends_right_after_its_move_counts_no_more(void **state)
 	ev.type = POLICY_EV_MOVE_DONE;
 	cluster_event(c, 0, &ev);
 	assert_in_range(expected_at_n1(c), 900, 1100);
-	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
-	cluster_event(c, 0, &ev);
+	ends_on_n1(c, id);
 	assert_int_equal(expected_at_n1(c), 0);
 	cluster_free(c);
 }
@@ -371,9 +346,8 @@ static uint32_t expected_after_promise(bool comes)
 	assert_true(expected_at_n1(c) >= 1000);
 	ev.type = POLICY_EV_MOVE_DONE;
 	cluster_event(c, 0, &ev);
-	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
 	if (comes)
-		cluster_event(c, 0, &ev);
+		ends_on_n1(c, id);
 	expected = expected_at_n1(c);
 	cluster_free(c);
 	return expected;
@@ -404,9 +378,8 @@ static bool leaves_the_other(unsigned before_ms, bool ends)
 	cluster_event(c, 0, &ev);
 	ev.type = POLICY_EV_MOVE_DONE;
 	cluster_event(c, 0, &ev);
-	ev = (struct policy_event){.type = POLICY_EV_PLACED, .placed = {.token = id.pid, .at = "n1", .ended = true}};
 	if (ends)
-		cluster_event(c, 0, &ev);
+		ends_on_n1(c, id);
 	c->now += before_ms * 1000000ULL;
 	ev = (struct policy_event){.type = POLICY_EV_SAMPLE, .sample = {.dt_ns = 1000000000, .mem_free = 4000 * MIB}};
 	ev.sample.runnable_milli = ends ? 1000 : 2000 - before_ms; /* a sample has nothing of one that has ended */
@@ -530,7 +503,6 @@ int main(void)
 	    cmocka_unit_test(a_placement_goes_where_the_next_best_is_no_better),
 	    cmocka_unit_test(a_silent_node_is_better_than_none_for_a_placement),
 	    cmocka_unit_test(a_decision_looks_at_a_part_of_many),
-	    cmocka_unit_test(one_burst_after_the_other_is_spread),
 	    cmocka_unit_test(one_that_ends_right_after_its_move_counts_no_more),
 	    cmocka_unit_test(a_promise_that_was_gossiped_ends_with_its_process),
 	    cmocka_unit_test(one_that_has_left_hides_no_other),

@@ -104,67 +104,12 @@ static void a_lone_process_leaves_only_for_a_much_better_node(void **state)
 	assert_int_equal(node_of_lone_one(4000, 10000), 1);
 }
 
-static bool begins_away(struct cluster *c, uint32_t sampled_milli, uint64_t rss, uint64_t work_us)
-{
-	struct policy_event ev = {
-	    .type = POLICY_EV_BEGIN,
-	    .place = {.token = 1, .bytes = MIB, .sampled_milli = sampled_milli, .rss = rss, .work_us = work_us}};
-
-	cluster_event(c, 0, &ev);
-	return strcmp(c->act.a[0].place.to, "n0") != 0;
-}
-
-static void a_new_program_stays_while_home_has_a_cpu_for_it(void **state)
-{
-	struct cluster *c = cluster_new();
-
-	(void)cluster_node(c, 2000, 10000);
-	(void)cluster_node(c, 8000, 12000);
-	cluster_start(c);
-	c->proc[cluster_proc(c, 0)].flags = 0;
-	cluster_run(c, 5000);
-	assert_false(begins_away(c, 1000, MIB, 0)); /* that load is its own */
-	cluster_run(c, 5000);
-	assert_false(begins_away(c, 0, MIB, 0));
-	assert_true(begins_away(c, 0, MIB, 0));
-	cluster_free(c);
-}
-
-static void of_two_that_end_their_start_together_one_leaves(void **state)
-{
-	struct cluster *c = cluster_pair();
-
-	for (unsigned i = 0; i < 2; i++) {
-		struct sim_proc *worker = &c->proc[cluster_proc(c, 0)];
-
-		worker->flags = 0;
-		worker->demand_milli = 1100;
-	}
-	cluster_run(c, 5000);
-	assert_true(begins_away(c, 1000, MIB, 0));
-	assert_false(begins_away(c, 1000, MIB, 0));
-	cluster_free(c);
-}
-
-static void a_short_task_stays_if_its_move_takes_longer(void **state)
-{
-	for (uint32_t mib = 10; mib <= 1000; mib *= 100) {
-		struct cluster *c = cluster_pair();
-
-		c->proc[cluster_proc(c, 0)].flags = 0;
-		cluster_run(c, 5000);
-		measure_link(c, "n1", 100, mib);
-		assert_int_equal(begins_away(c, 0, 40 * MIB, 200000), mib == 1000);
-		cluster_free(c);
-	}
-}
-
 static void what_has_lost_before_stays(void **state)
 {
 	static const struct {
 		uint32_t flag;
 		unsigned why;
-	} cases[] = {{POLICY_PROC_RETURNS, POLICY_WHY_RETURNS}, {POLICY_PROC_LIKE_LOST, POLICY_WHY_LIKE_LOST}};
+	} cases[] = {{POLICY_PROC_LOST, POLICY_WHY_LOST}, {POLICY_PROC_REGRET, POLICY_WHY_REGRET}};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		struct cluster *c = cluster_pair();
@@ -189,9 +134,6 @@ int main(void)
 	    cmocka_unit_test(a_stream_needs_a_link_that_carries_it),
 	    cmocka_unit_test(a_large_worker_leaves_with_the_small_ones),
 	    cmocka_unit_test(a_lone_process_leaves_only_for_a_much_better_node),
-	    cmocka_unit_test(a_new_program_stays_while_home_has_a_cpu_for_it),
-	    cmocka_unit_test(of_two_that_end_their_start_together_one_leaves),
-	    cmocka_unit_test(a_short_task_stays_if_its_move_takes_longer),
 	    cmocka_unit_test(what_has_lost_before_stays),
 	};
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 ALLOWED = {'memcpy', 'memset', 'memcmp', 'memmove', 'memchr', 'strlen', 'strcmp', 'bcmp', 'qsort'}
-ONLY_IN = {'aligned_alloc': 'policy.c', 'free': 'policy.c'}  # policy_new() and policy_free()
+ONLY_IN = {'calloc': 'policy.c', 'free': 'policy.c'}  # policy_new() and policy_free()
 # of the compiler: stack protector, sanitizers, position independence, coverage
 COMPILER = re.compile(r'^(__.*|_GLOBAL_OFFSET_TABLE_)$')
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
-#include "policy/policy.h"
+#include "policy/record.h"
 
 static uint64_t luck;
 
@@ -86,7 +86,7 @@ static void random_node(struct policy_node *e)
 	e->incarnation = rnd() % 4 ? 1 + rnd() % 3 : number();
 	e->seq = rnd() % 4 ? rnd() % 1000 : number();
 	e->age_us = rnd() % 4 ? rnd() % 20000000 : number();
-	e->state = rnd() % 4 ? POLICY_UP : (uint32_t)number();
+	e->state = rnd() % 4 ? POLICY_UP : (uint32_t)number() & ~256U; /* Recordings drop that bit. */
 	e->cpus_milli = rnd() % 4 ? 1000 : (uint32_t)number();
 	e->speed = rnd() % 4 ? 10000 : (uint32_t)number();
 	e->load_milli = (uint32_t)number();
@@ -108,10 +108,57 @@ static void random_process(struct policy_process *q)
 	q->calls = rnd() % 2 ? 0 : (uint32_t)number();
 }
 
+static int64_t pid(void)
+{
+	return rnd() % 8 ? (int64_t)(rnd() % 12) + 1 : (int64_t)number();
+}
+
+static uint64_t size(void)
+{
+	return rnd() % 4 ? rnd() % (1ULL << 33) : number();
+}
+
+static void random_task(struct policy_task *t)
+{
+	*t = (struct policy_task){.pid = pid(), .start_time = 1, .job = pid(), .keys = {rnd() % 4, rnd() % 4}};
+	t->flags = rnd() % 2 ? POLICY_TASK_SAMPLED | POLICY_TASK_POLLED | POLICY_TASK_COUNTED : (uint32_t)number();
+	t->treat = rnd() % 4 ? 0 : (uint32_t)number();
+	t->cpu_milli = t->demand_milli = rnd() % 2 ? 1000 : (uint32_t)number();
+	t->runnable = rnd() % 4 ? 1 : (uint32_t)number();
+	t->cpu_us = number();
+	t->rss = size();
+	t->own_bytes = size();
+	t->deputy_bytes = size();
+	t->lost_us = number();
+	t->calls = number();
+	t->carried_bytes = number();
+	t->io.reads = rnd() % 2 ? 0 : number();
+	t->io.read_bytes = rnd() % 2 ? 0 : number();
+	t->arrival = rnd() % (POLICY_ARRIVED__MAX + 1);
+	if (rnd() % 2)
+		name(t->host);
+}
+
+static void random_job(struct policy_job *j)
+{
+	*j = (struct policy_job){.pid = pid(), .start_time = 1, .uid = rnd() % 3, .keys = {rnd() % 4, rnd() % 4}};
+	j->wait = rnd() % (POLICY_WAIT__MAX + 1);
+	j->since_ns = number();
+	j->bytes = rnd() % 2 ? 0 : size();
+	j->cpus_milli = rnd() % 2 ? 0 : rnd() % 2 ? 1000 : (uint32_t)number();
+	j->outer = rnd() % 4 ? 0 : pid();
+	j->input_pipe = rnd() % 4;
+	j->output_pipe = rnd() % 4;
+	if (rnd() % 8 == 0)
+		name(j->target);
+}
+
 static void random_event(struct policy_event *ev)
 {
 	memset(ev, 0, sizeof(*ev));
 	ev->type = rnd() % 4 ? (enum policy_event_type)(rnd() % (POLICY_EV__MAX + 1)) : POLICY_EV_TICK;
+	if (rnd() % 3 == 0)
+		ev->type = rnd() % 2 ? POLICY_EV_TASK : POLICY_EV_PLAN;
 	switch (ev->type) {
 	case POLICY_EV_CONFIG:
 		ev->config = config();
@@ -163,21 +210,36 @@ static void random_event(struct policy_event *ev)
 	case POLICY_EV_PEER_LEFT:
 		name(ev->peer.name);
 		break;
-	case POLICY_EV_BEGIN:
-		ev->place.sampled_milli = (uint32_t)number();
-		ev->place.rss = number();
-		ev->place.work_us = number();
-		[[fallthrough]];
 	case POLICY_EV_PLACE:
 		ev->place.bytes = number();
 		ev->place.not_here = rnd() % 2;
 		ev->place.token = rnd() % 4;
 		break;
-	case POLICY_EV_PLACED:
-		ev->placed.token = rnd() % 4;
-		snprintf(ev->placed.at, sizeof(ev->placed.at), "n%u", (unsigned)(rnd() % 4));
-		ev->placed.ended = rnd() % 2;
-		ev->placed.sampled_milli = (uint32_t)number();
+	case POLICY_EV_TASK:
+		random_task(&ev->task);
+		break;
+	case POLICY_EV_JOB:
+		random_job(&ev->job);
+		break;
+	case POLICY_EV_MEMORY:
+		ev->memory = (struct policy_memory){rnd() % 4 ? 1ULL << 34 : number(),
+						    rnd() % 4 ? 1ULL << 32 : number()};
+		break;
+	case POLICY_EV_PLAN:
+		ev->plan.polling_ns = number();
+		break;
+	case POLICY_EV_RESERVE:
+	case POLICY_EV_RESERVED:
+		ev->reservation = (struct policy_reservation){.job = pid(), .bytes = size(), .asks = rnd() % 2};
+		ev->reservation.cpus_milli = rnd() % 2 ? 0 : (uint32_t)number();
+		ev->reservation.granted = rnd() % 2;
+		ev->reservation.barred = rnd() % 2;
+		name(ev->reservation.node);
+		break;
+	case POLICY_EV_RETURN:
+		ev->ret = (struct policy_return){.op = rnd() % (POLICY_RETURN__MAX + 1), .pid = pid(), .bytes = size()};
+		ev->ret.group = rnd() % 3;
+		ev->ret.group_room = size();
 		break;
 	case POLICY_EV_SPEED:
 		name(ev->speed.name);
@@ -220,7 +282,8 @@ static void check_actions(const struct policy *p, const struct policy_actions *a
 		const struct policy_action *a = &act->a[i];
 
 		assert_in_range(a->type, 1, POLICY_DO__MAX - 1);
-		if (a->type == POLICY_DO_MOVE) {
+		if (a->type == POLICY_DO_MOVE && a->move.motive != POLICY_NAMED &&
+		    (a->move.id.home[0] || a->move.to[0])) {
 			assert_string_not_equal(a->move.to, "me");
 			assert_string_not_equal(a->move.to, "");
 			assert_true(a->move.home == (strcmp(a->move.to, a->move.id.home) == 0));
@@ -260,7 +323,22 @@ static void ask_why(const struct policy *p)
 	assert_true(n >= 0 || n == -ENOENT);
 }
 
-/* Two policies take the same events, one of them is asked questions in between. */
+/* An event that no recording can hold stays as it is. */
+static void pass_through_recording(struct policy_event *ev)
+{
+	static struct policy_record written = {.kind = POLICY_RECORD_STEP}, read;
+	static uint8_t bytes[POLICY_RECORD_MAX];
+	size_t n;
+
+	written.event = *ev;
+	n = policy_record_put(&written, bytes, sizeof(bytes));
+	if (!n)
+		return;
+	assert_int_equal(policy_record_get(bytes, n, POLICY_RECORD_VERSION, &read, &(size_t){0}), 0);
+	*ev = read.event;
+}
+
+/* Two policies take the same events. One of them is asked questions in between, and the other reads a recording. */
 static void history(uint64_t seed)
 {
 	static struct policy_actions a, b;
@@ -280,6 +358,8 @@ static void history(uint64_t seed)
 		memset(&b, 0, sizeof(b));
 		r = policy_step(p, &ev, &a);
 		ask_why(p);
+		if (r == 0)
+			pass_through_recording(&ev);
 		assert_int_equal(policy_step(q, &ev, &b), r);
 		assert_int_equal(a.n, b.n);
 		assert_memory_equal(a.a, b.a, sizeof(a.a));

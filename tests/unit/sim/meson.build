@@ -2,7 +2,7 @@ scenarios = []
 foreach name : ['ages', 'arrivals', 'burst', 'busy', 'compare', 'crowd', 'failures', 'fair', 'many-nodes', 'members', 'memory', 'mixed', 'quiet']
   scenarios += files('../../../docs/scenarios/@0@.sim'.format(name))
 endforeach
-foreach name : ['scenario', 'model', 'run']
+foreach name : ['scenario', 'model', 'planner', 'run']
   test('sim-' + name,
     executable('test-sim-' + name, 'test_' + name + '.c', include_directories : src_inc, dependencies : [sim_dep, cmocka_dep]),
     suite : 'unit', timeout : 300, args : name == 'run' ? scenarios : [])

@@ -123,7 +123,8 @@ static void waits_take_no_cpu(void **state)
 	sim_result_release(&r);
 	/* memory for half of what is there: each second of work waits thrash * 1 = 10 s, and both share the CPU nearly
 	 * free */
-	r = run("[nodes]\nmemory = 100M\n[jobs]\narrive = once 2\nwork = 10\nmemory = 100M\n", "none", 1);
+	r = run("[nodes]\nmemory = 100M\n[jobs]\narrive = once 2\nwork = 10\nmemory = 100M\ngrowth = 100000G\n", "none",
+		1);
 	near(r.makespan_s, 110, 1e-6);
 	sim_result_release(&r);
 }
@@ -204,7 +205,7 @@ static void event_needs_a_node(void **state)
 		assert_int_equal(sim_scenario_parse("test", "[nodes]\ncount = 4\n[event]\ndie = 2\n", &s, &e), 0);
 		assert_int_equal(sim_scenario_set(&s, settings[i], &e), 0);
 		assert_true(sim_run(&s, sim_strategy_find("none"), 1, &r, &e) < 0);
-		assert_string_equal(e.text, "[event] 1 needs either die or join, with a node from 1 to 4");
+		assert_string_equal(e.text, "[event] 1 needs one of die, join and restart, with a node from 1 to 4");
 	}
 }
 

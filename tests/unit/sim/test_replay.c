@@ -42,8 +42,7 @@ static void decided_the_same(void **state)
 	assert_true(steps > 500 && moves >= 3); /* they are about something */
 }
 
-/* What is read and written again is the same, byte for byte: so nothing of an event is left out. Parameters that are
- * newer than the recording have come to it. */
+/* The files are of the oldest version. Nothing of them is lost when they are written in the present one. */
 static void comes_back_whole(void **state)
 {
 	static struct policy_record other;
@@ -56,15 +55,11 @@ static void comes_back_whole(void **state)
 		size_t at = POLICY_RECORD_HEAD, used;
 
 		for (n = 0; at < size[i]; n++, at += used) {
-			assert_int_equal(policy_record_get(bytes[i] + at, size[i] - at, &rec, &used), 0);
+			assert_int_equal(
+			    policy_record_get(bytes[i] + at, size[i] - at, POLICY_RECORD_OLDEST, &rec, &used), 0);
 			len = policy_record_put(&rec, again, sizeof(again));
-			if (len > used) {
-				assert_int_equal(policy_record_get(again, len, &other, &(size_t){0}), 0);
-				assert_memory_equal(&rec, &other, sizeof(rec));
-				continue;
-			}
-			assert_int_equal(len, used);
-			assert_memory_equal(again, bytes[i] + at, used);
+			assert_int_equal(policy_record_get(again, len, POLICY_RECORD_VERSION, &other, &(size_t){0}), 0);
+			assert_memory_equal(&rec, &other, sizeof(rec));
 		}
 		assert_true(n > 40);
 	}
@@ -74,7 +69,7 @@ static void comes_back_whole(void **state)
 static int replay_changed(void (*change)(struct policy_record *), enum policy_record_kind kind,
 			  enum policy_action_type action, struct err *e)
 {
-	uint8_t *copy = malloc(size[0] + POLICY_RECORD_MAX);
+	uint8_t *copy = malloc(2 * size[0] + POLICY_RECORD_MAX);
 	size_t at = POLICY_RECORD_HEAD, to = POLICY_RECORD_HEAD, used;
 	bool changed = false;
 	struct sim_replay r;
@@ -86,7 +81,7 @@ static int replay_changed(void (*change)(struct policy_record *), enum policy_re
 	for (; at < size[0]; at += used) {
 		bool it = false;
 
-		assert_int_equal(policy_record_get(bytes[0] + at, size[0] - at, &rec, &used), 0);
+		assert_int_equal(policy_record_get(bytes[0] + at, size[0] - at, POLICY_RECORD_OLDEST, &rec, &used), 0);
 		for (i = 0; i < rec.n; i++)
 			it = it || rec.a[i].type == action;
 		if ((!changed || kind == POLICY_RECORD_START) && rec.kind == kind &&

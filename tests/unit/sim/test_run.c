@@ -314,9 +314,9 @@ static void every_life_of_a_node_counts(void **state)
 #define ONCE                                                                                                           \
 	"[run]\nduration_s = 200\nlimit_s = 0\n[nodes]\ncount = 10\n[jobs]\narrive = load 0.9\nwork = exponential 2\n" \
 	"[event]\nat_s = 50\ndie = 3\n[event]\nat_s = 100\njoin = 3\n"
-	struct sim_result once = run(ONCE, "policy", 4);
+	struct sim_result once = run(ONCE, "policy", 2);
 	struct sim_result twice = run(ONCE "[event]\nat_s = 200\ndie = 3\n[event]\nat_s = 200\njoin = 3\n", "policy",
-				      4);
+				      2);
 #undef ONCE
 
 	(void)state;

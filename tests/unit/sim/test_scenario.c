@@ -80,8 +80,8 @@ static void says_what_is_wrong(void **state)
 	    {"[nodes]\n[policy]\nwindow = 999", "f:3: 999 is outside the bounds of the policy's window"},
 	    {"[nodes]\n[policy]\nwindow = 3.5", "f:3: 3.5 is no whole number for the policy's window"},
 	    {"[nodes]\n[policy]\nluck = 1", "f:3: the policy has no parameter luck"},
-	    {"[nodes]\n[event]\nat_s = 3", "f: [event] 1 needs either die or join"},
-	    {"[nodes]\n[event]\ndie = 1\njoin = 1", "f: [event] 1 needs either die or join"},
+	    {"[nodes]\n[event]\nat_s = 3", "f: [event] 1 needs one of die, join and restart"},
+	    {"[nodes]\n[event]\ndie = 1\njoin = 1", "f: [event] 1 needs one of die, join and restart"},
 	    {"[nodes]\ncpus = nan", "f:2: nan is no number, and no range of two numbers, for cpus"},
 	    {"[nodes]\ncpus = 1e999", "f:2: 1e999 is no number, and no range of two numbers, for cpus"},
 	};
