@@ -6,6 +6,7 @@ crowd: jobs of 0.2 s and 40 MiB, on one of four nodes with a quarter of a proces
 Meanwhile home is asked every two seconds to run `godwit nodes`.
 pace: jobs of one second on two nodes with a processor each, begun at once, against GNU parallel with the best of some widths.
 idle: the CPU time of a daemon under `godwit auto on`, beside sleeping processes.
+queue: the CPU time of a daemon at which thousands of jobs wait for the only processor, and the time of `godwit ps` meanwhile.
 """
 import argparse
 import collections
@@ -104,12 +105,34 @@ def sleepers(a: argparse.Namespace, results: measure.Results) -> None:
     results.row(f'CPU of godwitd with auto on and {a.sleepers} idle processes', cpu, '%', target=0.5)
 
 
-PARTS: dict[str, Callable[[argparse.Namespace, measure.Results], None]] = {'crowd': crowd, 'pace': pace, 'idle': sleepers}
+def queue(a: argparse.Namespace, results: measure.Results) -> None:
+    cpu, answers = [], []
+    with measure.Sandbox(1, 1) as sandbox:
+        def waiting() -> int:
+            return sum(bool(p.get('queued')) for p in sandbox.json('n1', 'ps')['processes'])
+
+        script = 'for i in $(seq 0 "$0"); do godwit run --queue sleep "1000$i" >/dev/null 2>&1 & done'
+        sandbox.call(*sandbox.on('n1', 'sh', '-c', script, str(a.waiting), user='games'))
+        measure.wait_until('all jobs but one wait', lambda: waiting() == a.waiting, 300, 2)
+        daemon = idle.child(sandbox.nodes()[0]['pid'], 'godwitd')
+        for _ in range(a.rounds):
+            before, begin = idle.cpu_ns(daemon), time.monotonic_ns()
+            time.sleep(20)  # Each job hears from the daemon once in this time.
+            cpu.append((idle.cpu_ns(daemon) - before) / (time.monotonic_ns() - begin) * 100)
+            asked = time.monotonic()
+            if waiting() != a.waiting:
+                raise measure.Failed('some jobs no longer wait')
+            answers.append(time.monotonic() - asked)
+    results.row(f'CPU of godwitd with {a.waiting} waiting jobs', cpu, '%', target=5)
+    results.row('godwit ps meanwhile', answers, 's')
+
+
+PARTS: dict[str, Callable[[argparse.Namespace, measure.Results], None]] = {'crowd': crowd, 'pace': pace, 'idle': sleepers, 'queue': queue}
 
 
 def bench() -> None:
     a = measure.arguments(__doc__.split('\n', maxsplit=1)[0], jobs=(500, 'how many jobs'), sleepers=(2000, 'how many idle processes'),
-                          parts=('', f'some of {",".join(PARTS)}'))
+                          waiting=(4000, 'how many jobs in the queue'), parts=('', f'some of {",".join(PARTS)}'))
     results = measure.Results(a.out)
     steps_per_second()
     for part in measure.chosen(PARTS, a.parts, ',').values():
