@@ -182,8 +182,9 @@ static bool is_ready(const struct policy *p, const struct task *t, const struct 
 
 	if (!computes(t) || !is_current || !(t->is_counted || is_counted_soon) || stays_check(p, t) != POLICY_WHY_NONE)
 		return false;
-	/* An interpreter sets itself up before it loads its first module. */
-	if (task_remaining_us(p, t) == task_age_us(t) && task_age_us(t) < move_price_us(p))
+	/* An interpreter sets itself up before it loads its first module, but it does not grow much meanwhile. */
+	if (task_remaining_us(p, t) == task_age_us(t) && task_age_us(t) < move_price_us(p) &&
+	    t->last.rss < SMALL_BYTES / 2)
 		return false;
 	return (task_age_us(t) < 4 * cost_us && !t->stay.since_ns) || crowded_us >= cost_us;
 }
@@ -289,6 +290,23 @@ static bool is_about_to_leave(const struct policy *p, const struct task *t)
 	return t->named_ns || (!t->is_left_to_balancer && t->refusals < POLICY_PLACES && (is_starting || is_worth_it));
 }
 
+/* As many of the jobs that have just started will stay as home has processors for. */
+static unsigned count_departures(const struct policy *p, const struct hot *host)
+{
+	uint64_t others_milli = staying_load(p);
+	unsigned named = 0, unnamed = 0, processors;
+
+	FOR_EACH_TASK (p, t) {
+		if (t->job == NONE || !task_is_home(t) || t->is_paused || !is_about_to_leave(p, t))
+			continue;
+		named += t->named_ns != 0;
+		unnamed += !t->named_ns && host;
+		others_milli -= t->named_ns ? 0 : MIN(others_milli, t->demand_milli);
+	}
+	processors = (unsigned)((p->self.cpus_milli - MIN(p->self.cpus_milli, others_milli)) / 1000);
+	return named + unnamed - MIN(unnamed, processors);
+}
+
 /* Returns the least loaded host if one more task here would be better off there, or nullptr. */
 static const struct hot *likely_host(struct policy *p, uint64_t load_milli)
 {
@@ -308,7 +326,6 @@ uint64_t launch_plan(struct policy *p, uint64_t polling_ns, struct policy_action
 		p->plan.crowded_ns = 0;
 	else if (!p->plan.crowded_ns)
 		p->plan.crowded_ns = p->now;
-	p->plan.about_to_leave = 0;
 	if (host)
 		place_tasks(p, host, ret);
 	FOR_EACH_TASK (p, t) {
@@ -334,9 +351,9 @@ uint64_t launch_plan(struct policy *p, uint64_t polling_ns, struct policy_action
 			own_ns = pause_for_speed(p, t, j);
 		}
 		t->is_to_be_polled |= own_ns != UINT64_MAX;
-		p->plan.about_to_leave += (host || t->named_ns) && is_about_to_leave(p, t);
 		pause_ns = MIN(pause_ns, own_ns);
 	}
+	p->plan.about_to_leave = count_departures(p, host);
 	if (pause_ns == UINT64_MAX)
 		return 0;
 	pause_ns = MAX(pause_ns, MIN(polling_ns, 1000 * MS) * (100'000 / POLLING_PERCENT) / p->self.cpus_milli);

@@ -125,6 +125,14 @@ static void one_home_fills_a_lab_as_fast_as_its_port_allows(void **state)
 	expect(run("policy").makespan_s < 300 + 1.15 * 102, run("policy").makespan_s);
 }
 
+/* The jobs that stay on home's own processors must not hold up the rest. The port takes 35 s for those. */
+static void a_burst_of_jobs_starts_as_fast_as_they_can_leave(void **state)
+{
+	begin(1);
+	add("[nodes]\ncount = 64\ncpus = 8\n[jobs]\nhome = 1\narrive = once 360\nwork = 120\n");
+	expect(run("policy").makespan_s < 120 + 1.3 * 35, run("policy").makespan_s);
+}
+
 /* ---- seeded mixes ---------------------------------------------------------------------------------------------- */
 
 static double between(double low, double high)
@@ -280,6 +288,7 @@ int main(void)
 	    cmocka_unit_test(a_guest_that_makes_calls_returns_when_home_is_free),
 	    cmocka_unit_test(a_process_with_threads_leaves_for_a_larger_node),
 	    cmocka_unit_test(one_home_fills_a_lab_as_fast_as_its_port_allows),
+	    cmocka_unit_test(a_burst_of_jobs_starts_as_fast_as_they_can_leave),
 	    cmocka_unit_test(jobs_that_keep_to_their_declared_memory_fill_no_node),
 	    cmocka_unit_test(every_job_ends_or_is_refused),
 	    cmocka_unit_test(no_processor_idles_for_long),
