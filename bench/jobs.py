@@ -9,6 +9,7 @@ A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usu
 
   # Needs: ...   its Debian packages; without them it is left out
   # Kind: ...    spreads; cannot, as it has threads or shared memory; or stays, as every move would slow it
+  # Model: ...   optional: keys of a simulator's [jobs]. serial is a share of the time, and more than two tasks follow SCALE
   prepare()      makes its input, once, in an empty directory
   before()       optional: untimed, in the empty directory of a run, whose parent has the input
   job=(...)      the timed command, with a terminal for input and error output
@@ -16,6 +17,7 @@ A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usu
 """
 import contextlib
 import hashlib
+import json
 import os
 import pty
 import pwd
@@ -35,6 +37,7 @@ READ = 'before() { :; }; result() { cat stdout; }; . "$0"; '
 SECONDS_MOST = 300  # of one step
 PLAIN, LOOPBACK = 'plain', 'loopback'
 KINDS = {'spreads': 'that can be spread', 'cannot': 'that cannot be spread', 'stays': 'that ought to stay'}
+LINKS = {LOOPBACK: 'bandwidth_mib = 1000\ntrip_us = 30', '1Gbit,0.3ms': 'bandwidth_mib = 110\ntrip_us = 300'}
 SANDBOXES = Path('/run/godwit-sandbox')
 
 
@@ -167,6 +170,20 @@ def run_in_turn(job: Job, ways: list[Way], rounds: int, logs: str) -> dict[Way, 
     return runs
 
 
+def simulated_gain(path: Path, plain_seconds: float, scale: int, way: Way) -> float | None:
+    keys = dict(word.split('=') for word in header(path, 'Model'))
+    if not keys or way.network not in LINKS or way.build != measure.BUILD:
+        return None
+    tasks, serial = int(keys['tasks']), max(float(keys.get('serial', 0)) * plain_seconds, 0.001)
+    tasks = -(-tasks * scale // 100) if tasks > 2 else tasks
+    keys |= {'home': '1', 'tasks': str(tasks), 'serial': str(serial), 'work': str((plain_seconds - serial) / tasks)}
+    with tempfile.NamedTemporaryFile('w') as scenario:
+        print(f'[nodes]\ncount = 2\n[model]\n{LINKS[way.network]}\n[jobs]', *(f'{key} = {value}' for key, value in keys.items()),
+              sep='\n', file=scenario, flush=True)
+        said = subprocess.check_output([f'{way.build}/src/godwit', 'sim', '--json', '--strategy', 'policy', scenario.name], timeout=60)
+    return plain_seconds / float(json.loads(said)['strategies'][0]['makespan_s'])
+
+
 def chosen_ways(networks: list[str], before: str) -> list[Way]:
     if not before:
         return [Way(network) for network in networks]
@@ -202,6 +219,8 @@ def bench() -> None:
             for way in ways:
                 gains = measure.ratios(plain, [run.seconds for run in runs[way]])
                 medians[kind, way].append(results.row(f'{name}, {way}: plain / godwit run', gains))
+                if simulated := simulated_gain(path, statistics.median(plain), a.scale, way):
+                    results.row(f'{name}, {way}: the same in the simulator', [simulated])
                 results.row(f'{name}, {way}: the host idles', [run.host_idle for run in runs[way]], '%')
     for (kind, way), each in medians.items():
         if each:

@@ -3,6 +3,7 @@
 # ctest -j2 runs test programs of 0.05 to 0.5 s each.
 # Needs: cmake gcc
 # Kind: spreads
+# Model: tasks=28 memory=1M
 n=$(((28 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A LocalCluster of dask.distributed with two workers, and tasks of about 50 ms.
 # Needs: python3-distributed python3-numpy
 # Kind: spreads
+# Model: tasks=2 serial=0.1 memory=53M calls=400
 n=$(((120 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # go test -p 2 runs tests of the standard library, which are compiled already. SCALE has no effect.
 # Needs: golang-go
 # Kind: spreads
+# Model: tasks=2 memory=9M
 
 packages=(sort strconv math/big compress/flate index/suffixarray encoding/json)
 prepare() { go test -vet=off -run NONE "${packages[@]}"; }

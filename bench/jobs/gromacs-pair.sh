@@ -3,6 +3,7 @@
 # Two replicas of a box of water in GROMACS, one thread each, started together by a script.
 # Needs: gromacs
 # Kind: spreads
+# Model: tasks=2 memory=4M
 n=$(((2500 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # javac compiles two generated modules at once, by xargs -P2.
 # Needs: openjdk-17-jdk-headless python3
 # Kind: spreads
+# Model: tasks=2 memory=20M
 n=$(((70 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # pdflatex typesets one report with a plot after the other, by xargs -P2. Each takes about 0.3 s.
 # Needs: texlive-latex-base texlive-latex-recommended texlive-pictures
 # Kind: spreads
+# Model: tasks=26 memory=32M calls=6700 hidden=1
 n=$(((26 * SCALE + 99) / 100))
 
 prepare() {

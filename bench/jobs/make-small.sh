@@ -3,6 +3,7 @@
 # make -j2 compiles many small generated C files of about 60 ms each, and links them.
 # Needs: make gcc python3
 # Kind: spreads
+# Model: tasks=85 memory=7M calls=60
 n=$(((85 * SCALE + 99) / 100))
 
 prepare() {

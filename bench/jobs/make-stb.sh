@@ -3,6 +3,7 @@
 # make -j2 compiles the stb libraries, real C files of 0.1 to 2 s each.
 # Needs: make gcc libstb-dev
 # Kind: spreads
+# Model: tasks=14 memory=6M
 n=$(((2 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A Monte Carlo integral by mpi4py. The two ranks talk only at the start and at the end.
 # Needs: python3-mpi4py python3-numpy openmpi-bin
 # Kind: spreads
+# Model: tasks=2 memory=20M
 n=$(((1800 * SCALE + 99) / 100))
 
 prepare() {

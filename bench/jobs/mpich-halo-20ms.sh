@@ -3,6 +3,7 @@
 # A heat stencil on two ranks, which exchange a row each way about every 20 ms.
 # Needs: gcc mpich libmpich-dev
 # Kind: cannot
+# Model: tasks=2 confined_percent=100
 n=$(((210 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A heat stencil on two ranks, which exchange a row each way about every millisecond.
 # Needs: gcc openmpi-bin libopenmpi-dev
 # Kind: spreads
+# Model: tasks=2 memory=5M calls=10
 n=$(((4000 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # GNU parallel starts ImageMagick for each photograph, to scale and sharpen it. Each takes about 0.2 s.
 # Needs: parallel imagemagick
 # Kind: spreads
+# Model: tasks=40 serial=0.02 memory=13M calls=110
 n=$(((40 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A private PostgreSQL server answers analytic queries, each with one parallel worker beside the backend.
 # Needs: postgresql
 # Kind: cannot
+# Model: tasks=2 confined_percent=100
 n=$(((7 * SCALE + 99) / 100))
 
 bin=$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -1)

@@ -3,6 +3,7 @@
 # A ProcessPoolExecutor with a single worker counts words. Its parent waits for each task, of about 10 ms.
 # Needs: python3
 # Kind: stays
+# Model: tasks=1 serial=0.07 memory=13M
 n=$(((650 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A multiprocessing pool whose workers count their progress in a Value, once per task of 50 ms.
 # Needs: python3
 # Kind: spreads
+# Model: tasks=2 serial=0.02 memory=7M calls=80
 n=$(((170 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A bootstrap of a logistic regression in R, by future_lapply with two R sessions.
 # Needs: r-base-core r-cran-future.apply
 # Kind: spreads
+# Model: tasks=2 serial=0.1 memory=41M calls=35
 n=$(((440 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # A bootstrap of a logistic regression in R, by mclapply on two cores.
 # Needs: r-base-core
 # Kind: spreads
+# Model: tasks=2 serial=0.01 memory=109M
 n=$(((494 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # RandomForestClassifier(n_jobs=2) of scikit-learn, which uses threads.
 # Needs: python3-sklearn
 # Kind: cannot
+# Model: tasks=1 threads=2
 n=$(((85 * SCALE + 99) / 100))
 
 prepare() {

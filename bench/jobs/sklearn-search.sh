@@ -3,6 +3,7 @@
 # GridSearchCV(n_jobs=2) of scikit-learn over a support vector machine, on 1.4 MB of data.
 # Needs: python3-sklearn
 # Kind: spreads
+# Model: tasks=2 serial=0.07 memory=74M calls=60
 n=$(((12 * SCALE + 99) / 100))
 
 prepare() {

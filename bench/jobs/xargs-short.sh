@@ -3,6 +3,7 @@
 # xargs -P2 starts bzip2 for each of many small files. Each takes about 40 ms.
 # Needs: bzip2 gawk
 # Kind: spreads
+# Model: tasks=220 memory=6M
 n=$(((220 * SCALE + 99) / 100))
 
 prepare() {
