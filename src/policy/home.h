@@ -37,6 +37,8 @@ enum policy_task_flag {
 	POLICY_TASK_SPILLS = 1 << 9, /* The task may spill, which only a guest can. */
 	POLICY_TASK_LEAVING = 1 << 10, /* A move of the task is under way. */
 	POLICY_TASK_PAUSED = 1 << 11, /* This planner or an earlier one has paused the task. */
+	POLICY_TASK_UNWANTED =
+	    1 << 12, /* The adopted task runs another program now, or its user has turned `auto` off. */
 };
 
 /* Why a task has come to its present place. */
@@ -138,6 +140,13 @@ struct policy_return {
 	bool is_needed; /* The task cannot go on elsewhere, so it is refused only if a job's end will make room. */
 };
 
+/* The memory control group of a task that is away. */
+struct policy_group {
+	int64_t pid;
+	uint64_t away_bytes; /* that its tasks have on hosts */
+	uint64_t room; /* that is left below its limit at home */
+};
+
 /* A task has read files of another node through /mfs. */
 struct policy_remote_reads {
 	int64_t pid;
@@ -172,9 +181,15 @@ bool policy_job_waits(const struct policy *p, int64_t pid, struct policy_job_sta
 uint64_t policy_task_bytes(const struct policy *p, int64_t pid);
 /* Returns the calls that a task at home would forward in a second, as in struct policy_process. */
 uint32_t policy_task_calls(const struct policy *p, int64_t pid);
-/* Finds the host with the most free memory, other than `but`. Returns that memory, or 0 if no host has `bytes`. */
-uint64_t policy_roomiest(const struct policy *p, uint64_t bytes, const char *but, char ret[POLICY_NAME_MAX + 1]);
-/* Returns the memory that this node can spare beyond its reserve and its reservations. */
-uint64_t policy_spare_bytes(const struct policy *p);
+/* Finds the host for a task that spills or for a keeper of its pages, other than `but`. Returns the memory there, or 0
+ * if none will do.
+ */
+uint64_t policy_spill_host(const struct policy *p, const char *but, char ret[POLICY_NAME_MAX + 1]);
+/* Returns the room that is left for copies of the pages which forked tasks share, since each guest has its own. */
+uint64_t policy_room_for_copies(uint64_t free_bytes, uint64_t copies);
+/* Returns the bytes by which a keeper of spilled pages is to grow on the host `ret`, or 0. `placed` of the `stored`
+ * bytes are given to keepers already. */
+uint64_t policy_keeper_share(const struct policy *p, uint64_t stored, uint64_t placed, const char *but,
+			     char ret[POLICY_NAME_MAX + 1]);
 
 #endif

@@ -184,11 +184,10 @@ int64_t ledger_room_for_return(const struct policy *p, uint64_t own_bytes)
 	return home->room + home->margin + home->doubt + (int64_t)own_bytes - (int64_t)spare;
 }
 
-uint64_t policy_spare_bytes(const struct policy *p)
+/* The other half of the free memory is for growth. */
+uint64_t policy_room_for_copies(uint64_t free_bytes, uint64_t copies)
 {
-	int64_t reserve = (int64_t)(p->plan.memory.total / 100 * p->par.reserve_percent);
-
-	return (uint64_t)MAX(ledger_room_for_return(p, 0) - reserve, 0);
+	return free_bytes / 2 - MIN(free_bytes / 2, copies);
 }
 
 uint32_t ledger_roomiest(const struct policy *p, uint64_t bytes, uint64_t shunned, uint32_t but)
@@ -206,17 +205,6 @@ uint32_t ledger_roomiest(const struct policy *p, uint64_t bytes, uint64_t shunne
 		}
 	}
 	return best;
-}
-
-uint64_t policy_roomiest(const struct policy *p, uint64_t bytes, const char *but, char ret[POLICY_NAME_MAX + 1])
-{
-	uint32_t slot = ledger_roomiest(p, MIN(bytes, BYTES_MAX), 0, node_find(p, but));
-
-	ret[0] = '\0';
-	if (slot == NONE)
-		return 0;
-	memcpy(ret, p->node[slot].name, sizeof(p->node[slot].name));
-	return (uint64_t)p->hot[slot].room - p->hot[slot].out_bytes;
 }
 
 bool ledger_drives_out(const struct policy *p, const struct job *j)

@@ -87,6 +87,7 @@ void plan(struct policy *p, uint64_t polling_ns, struct policy_actions *ret)
 	}
 	relief_plan(p, ret);
 	queue_admit(p, false, ret);
+	recalls_plan(p, ret);
 	stays_plan(p, ret);
 	exchange_plan(p, ret);
 	checkpoints_plan(p, ret);

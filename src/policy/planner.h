@@ -93,6 +93,8 @@ struct task {
 	bool was_crowded_out; /* The task was frozen to relieve its home. */
 	bool is_needed; /* It was thawed because nothing else computed. */
 	bool is_paused, is_to_be_polled, is_to_be_counted;
+	uint64_t recall_ns; /* It is not called home again before this time. */
+	uint64_t busy_ns, busy_us; /* when an adopted task had last computed for a while, and its CPU time then */
 	uint64_t checkpoint_wanted_ns, checkpoint_granted_ns; /* 0: it is not */
 };
 
@@ -311,6 +313,10 @@ bool queue_keep_room(struct policy *p, uint64_t bytes); /* for a frozen task; fa
 /* relief.c */
 int relief_return(struct policy *p, const struct policy_return *r, struct policy_actions *ret);
 void relief_plan(struct policy *p, struct policy_actions *ret);
+
+/* recalls.c */
+int recalls_note_group(struct policy *p, const struct policy_group *g, struct policy_actions *ret);
+void recalls_plan(struct policy *p, struct policy_actions *ret);
 
 /* checkpoints.c */
 int checkpoints_note(struct policy *p, int64_t pid, bool is_wanted);

@@ -280,6 +280,8 @@ static int dispatch_home(struct policy *p, const struct policy_event *ev, struct
 		return queue_answered(p, &ev->reservation, ret);
 	case POLICY_EV_RETURN:
 		return relief_return(p, &ev->ret, ret);
+	case POLICY_EV_GROUP:
+		return recalls_note_group(p, &ev->group, ret);
 	case POLICY_EV_READS:
 		return locality_note(p, &ev->reads);
 	case POLICY_EV_PROGRAM:

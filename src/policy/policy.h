@@ -162,6 +162,7 @@ enum policy_event_type {
 	POLICY_EV_PROGRAM, /* program: as an earlier daemon has stored it */
 	POLICY_EV_MOVE_TIME, /* move_time: a move from home to that host has succeeded */
 	POLICY_EV_CHECKPOINT, /* checkpoint */
+	POLICY_EV_GROUP, /* group */
 	POLICY_EV__MAX
 };
 
@@ -276,6 +277,7 @@ struct policy_event {
 		} plan;
 		struct policy_reservation reservation;
 		struct policy_return ret;
+		struct policy_group group;
 		struct policy_remote_reads reads;
 		struct policy_program program;
 		struct {
@@ -307,6 +309,7 @@ enum policy_action_type {
 	POLICY_DO_RESERVE, /* reservation: tell that host; if it asks, answer with RESERVED */
 	POLICY_DO_PAUSE, /* job: of one task at home, which is to pause if the value is 1, and to go on if it is 0 */
 	POLICY_DO_CHECKPOINT, /* job: of one task, whose checkpoint may travel now */
+	POLICY_DO_RELEASE, /* job: of one task at home, which `godwit auto` is to let go */
 	POLICY_DO__MAX
 };
 
@@ -324,6 +327,8 @@ enum policy_motive {
 	POLICY_STREAMS, /* which then comes home */
 	POLICY_FREEZE,
 	POLICY_THAW,
+	POLICY_LIMIT, /* home, where the kernel enforces the limit of its control group */
+	POLICY_LET_GO, /* home, because `godwit auto` lets it go */
 	POLICY_MOTIVE__MAX
 };
 

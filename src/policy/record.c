@@ -409,6 +409,11 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		NUMBER(t, ev->move_time.us);
 		NUMBER(t, ev->move_time.bytes);
 		break;
+	case POLICY_EV_GROUP:
+		NUMBER(t, ev->group.pid);
+		NUMBER(t, ev->group.away_bytes);
+		NUMBER(t, ev->group.room);
+		break;
 	case POLICY_EV_CHECKPOINT:
 		NUMBER(t, ev->checkpoint.pid);
 		flag(t, &ev->checkpoint.is_wanted);
@@ -467,6 +472,7 @@ static void over_action(struct tape *t, struct policy_action *a)
 	case POLICY_DO_REFUSE:
 	case POLICY_DO_PAUSE:
 	case POLICY_DO_CHECKPOINT:
+	case POLICY_DO_RELEASE:
 		NUMBER(t, a->job.pid);
 		NUMBER(t, a->job.why);
 		NUMBER(t, a->job.value);

@@ -279,7 +279,8 @@ static void tell_balancer(struct policy *p, const struct task *t)
 	static const uint32_t flag_of[POLICY_WHY__MAX] = {[POLICY_WHY_STARTING] = POLICY_PROC_STARTING,
 							  [POLICY_WHY_LOST] = POLICY_PROC_LOST,
 							  [POLICY_WHY_REGRET] = POLICY_PROC_REGRET};
-	bool streams = policy_streams(&p->par, t->stream_bytes), is_busy = t->order || t->is_paused;
+	bool streams = policy_streams(&p->par, t->stream_bytes),
+	     is_busy = t->order || t->is_paused || p->now < t->not_before_ns;
 	struct policy_process e = {.id = {.pid = t->last.pid, .start_time = t->last.start_time},
 				   .flags = POLICY_PROC_FAMILY | t->last.treat | flag_of[stays_check(p, t)],
 				   .confined = t->last.confined,

@@ -57,6 +57,7 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_PROGRAM] = "program",
     [POLICY_EV_MOVE_TIME] = "time of a move",
     [POLICY_EV_CHECKPOINT] = "checkpoint",
+    [POLICY_EV_GROUP] = "control group",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {
@@ -74,6 +75,7 @@ static const char *const action_words[POLICY_DO__MAX] = {
     [POLICY_DO_RESERVE] = "reserve on",
     [POLICY_DO_PAUSE] = "pause or resume process",
     [POLICY_DO_CHECKPOINT] = "checkpoint process",
+    [POLICY_DO_RELEASE] = "let go of process",
 };
 
 /* A name from a recording may hold anything; only what a name may be is shown. */

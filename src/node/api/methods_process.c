@@ -343,7 +343,7 @@ void method_register(struct request *req)
 	if (!strcmp(wish, "home") || !strcmp(wish, n->name) || !n->keys)
 		wish = "";
 	if ((protection.options & RUN_SPILL) && (!n->keys || !strcmp(wish, "best"))) {
-		if (!policy_roomiest(n->policy, 0, "", roomiest)) {
+		if (!policy_spill_host(n->policy, "", roomiest)) {
 			req_refuse(req, REASON_NODE_FULL, "only a guest can spill, and no other node takes one");
 			return;
 		}

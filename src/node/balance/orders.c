@@ -10,6 +10,7 @@
 #include <sys/param.h>
 #include "base/log.h"
 #include "node/core/node.h"
+#include "node/move/helpers.h"
 #include "node/move/moves.h"
 #include "node/move/pause.h"
 #include "node/process/processes.h"
@@ -22,7 +23,7 @@ static const enum move_cause cause_of[] = {
     [POLICY_EXPEL] = MOVE_MUST,        [POLICY_LAUNCH] = MOVE_PLACED,   [POLICY_NAMED] = MOVE_WISHED,
     [POLICY_ROOM] = MOVE_TO_ROOM,      [POLICY_UNDO] = MOVE_BALANCE,    [POLICY_DATA] = MOVE_DATA,
     [POLICY_STAND_IN] = MOVE_STAND_IN, [POLICY_STREAMS] = MOVE_STREAMS, [POLICY_FREEZE] = MOVE_FREEZE,
-    [POLICY_THAW] = MOVE_THAW,
+    [POLICY_THAW] = MOVE_THAW,         [POLICY_LIMIT] = MOVE_GREW,      [POLICY_LET_GO] = MOVE_LET_GO,
 };
 
 static_assert(ARRAY_SIZE(cause_of) == POLICY_MOTIVE__MAX, "each motive has a cause");
@@ -56,6 +57,8 @@ static void tell_failure(struct tracked *t, const struct policy_action *a, const
 {
 	if (a->move.motive == POLICY_LAUNCH || a->move.motive == POLICY_NAMED || a->move.motive == POLICY_ROOM)
 		log_some(LOG_INFO_, "%d (%s) starts at home: %s", t->pid, t->comm, e->text);
+	if (a->move.motive == POLICY_LIMIT)
+		log_some(LOG_INFO_, "process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e->text);
 	if (a->move.motive == POLICY_NAMED && !t->was_warned)
 		tty_notice_line(t, "%s runs here, not on %s: %s", t->comm, a->move.to, e->text);
 }
@@ -113,6 +116,9 @@ void orders_move(struct node *n, const struct policy_action *a)
 		(void)err_set(&r.err, -ENOMEM, "out of memory");
 	} else {
 		t->offer_milli = a->move.offer_milli;
+		if (a->move.motive == POLICY_LIMIT && t->shepherd && !t->homecoming.refused)
+			log_info("process %d (%s) comes home: with its %llu MiB, its job has more memory than it may",
+				 t->pid, t->comm, (unsigned long long)t->shepherd->rss >> 20);
 		if (a->move.motive == POLICY_NAMED) /* That an earlier program stayed here is not the last word. */
 			free(take_ptr(t->say));
 		if (move_start(n, t, to, false, cause_of[a->move.motive], on_moved, o, &r.err))
@@ -141,6 +147,14 @@ void orders_pause(struct node *n, const struct policy_action *a)
 	if (t->is_paused)
 		tty_notice_line(t, "%s (process %d) cannot leave %s, and is paused until there is room for it here.",
 				t->comm, t->pid, n->name);
+}
+
+void orders_release(struct node *n, const struct policy_action *a)
+{
+	struct tracked *t = tracked_find(n, (pid_t)a->job.pid);
+
+	if (t && t->automatic.is && !t->host[0] && !t->move)
+		family_leave(t);
 }
 
 static void renew_pause(struct node *n, struct tracked *t, void *arg)

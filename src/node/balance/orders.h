@@ -9,6 +9,7 @@ struct node;
 
 void orders_move(struct node *n, const struct policy_action *a);
 void orders_pause(struct node *n, const struct policy_action *a);
+void orders_release(struct node *n, const struct policy_action *a);
 void orders_second(struct node *n);
 
 #endif

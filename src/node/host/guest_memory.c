@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The memory that guests use together, and what happens when the host has no more of it.
- * Promise: guests are sent home while there still is memory to do it in: first the one whose growth took it, else the
- * biggest; the control group's limit, where there is one, follows what the host can give, so that a guest that is
- * faster hits its own bound and not the host. Must not: take memory from a process of this node, nor refuse a guest
- * (that is the policy's).
- *
- *   free memory of the host, in percent of all:
- *   below 6   a guest that spills gives back memory        (its budget; at least 48 MiB)
- *   above 5   new guests are let in                        (policy, reserve_percent)
- *   below 3   a process is sent to a better node           (policy, usher_percent)
- *   below 2   that guest is sent home at once              (the mark; at least 20 MiB, for that takes memory too)
- *   below 1   guests get no more: they wait                (the bound, the limit of the control group; at least 16 MiB)
+ * Promise: the planner is asked while there still is memory to send a guest home in (policy/host_memory.h, which has
+ * the mark and the bound); the control group's limit, where there is one, follows what the host can give, so that a
+ * guest that is faster hits its own bound and not the host. Must not: take memory from a process of this node.
  *
  * The kernel wakes the daemon when guests come to the mark, and when one waits at the bound (memcg_event.c). Who waits
  * there goes home, unless another one's growth is the cause; when their agents have told them to stop, the bound is
@@ -42,14 +34,9 @@
 #include "node/move/helpers.h"
 #include "memcg_event.h"
 #include "node/core/node.h"
+#include "policy/host_memory.h"
 
-#define MARK_PERCENT 2
-#define MARK_LEAST (20ULL << 20)
-#define BOUND_PERCENT 1
-#define BOUND_LEAST (16ULL << 20)
-#define SPILL_PERCENT 6
-#define SPILL_LEAST (48ULL << 20)
-#define BUDGET_LEAST (16ULL << 20)
+#define GUESTS_MOST 4096 /* among which one is chosen to leave */
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
@@ -58,7 +45,6 @@
 #define SLACK (512ULL << 10) /* pages that the kernel has taken in advance for each CPU, about */
 #define STOP_NS (20 * NSEC_PER_MSEC) /* in which an agent tells its guest to stop, if it has a processor */
 #define RAISES_MAX 6 /* doublings of that: the longest wait is far below the launcher's patience */
-#define GROWN (8ULL << 20) /* bytes more than some seconds ago, from which a guest counts as growing */
 #define LOOK_EACH_NS (NSEC_PER_MSEC / 2) /* more between two looks, for each guest that a bound has us look at */
 #define ARRIVAL_NS (60 * NSEC_PER_SEC) /* in which its memory follows a guest, mostly */
 #define FREE_NS (200 * NSEC_PER_MSEC) /* until a process that ends has freed its first pages, on a busy node */
@@ -200,13 +186,6 @@ uint64_t guest_memory_left(const struct node *n)
 	return left_after_arrivals(n, UINT64_MAX);
 }
 
-static uint64_t part_of(const struct node *n, unsigned percent, uint64_t least)
-{
-	uint64_t part = n->sampler.mem_total / 100 * percent;
-
-	return part > least ? part : least;
-}
-
 /* The time in which the biggest guest leaves. */
 static uint64_t leave_ms(const struct node *n)
 {
@@ -232,12 +211,13 @@ static void note_growth(struct node *n)
 	growth_note(&r->growth, n->sampler.mem_free + read_used(n), clock_mono_ns(), leave_ms(n));
 }
 
-/* Below so many free bytes guests go home: see the top. */
-static uint64_t room_mark(const struct node *n)
+/* The memory of a guest that has left is free only when the kernel has ended its process. */
+static struct policy_host host_of(const struct node *n)
 {
-	uint64_t mark = part_of(n, MARK_PERCENT, MARK_LEAST), more = growth_expected(&n->room->growth, leave_ms(n));
-
-	return more ? MIN(mark + more, n->sampler.mem_total / 2) : mark;
+	return (struct policy_host){.total = n->sampler.mem_total,
+				    .free = n->sampler.mem_free,
+				    .growth = growth_expected(&n->room->growth, leave_ms(n)),
+				    .is_being_freed = clock_mono_ns() < n->room->freed_ns};
 }
 
 bool guest_memory_relieves(const struct helper *h)
@@ -262,67 +242,10 @@ static void send_home(struct helper *h, uint64_t memory)
 	guest_memory_send_home(h, REASON_HOST_MEMORY);
 }
 
-/* What it has taken lately; 0 if that is little. Pages that follow it from home are no growth. */
-static uint64_t growth_of(const struct helper *h, uint64_t memory)
-{
-	uint64_t had = h->had ? h->had : h->rss;
-
-	return memory > had + GROWN ? memory - had : 0;
-}
-
-/* The guest that has grown most, which may be leaving already. NULL: none has, or the host's own processes take more.
- */
-static struct helper *find_cause(const struct node *n)
-{
-	uint64_t most = growth_expected(&n->room->growth, leave_ms(n)), growth;
-	struct helper *cause = NULL;
-
-	for (struct helper *h = n->helpers; h; h = h->next) {
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns &&
-		    (growth = growth_of(h, guest_memory(h))) > most) {
-			cause = h;
-			most = growth;
-		}
-	}
-	return cause;
-}
-
-/* The memory of a guest that has left is free only when the kernel has ended its process. */
-static bool is_being_freed(const struct node *n)
-{
-	return clock_mono_ns() < n->room->freed_ns;
-}
-
 void guest_memory_gone(const struct helper *h)
 {
 	if (guest_memory_relieves(h))
 		h->node->room->freed_ns = clock_mono_ns() + FREE_NS;
-}
-
-/* Sends a guest home, unless what those on their way will give back is enough. */
-static void make_room(struct node *n, uint64_t missing)
-{
-	uint64_t going = 0, most = 0, memory;
-	struct helper *h, *biggest = NULL, *cause;
-
-	for (h = n->helpers; h; h = h->next) {
-		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns)
-			continue;
-		memory = guest_memory(h);
-		if (guest_memory_relieves(h)) {
-			going += memory;
-		} else if (!biggest || memory > most) {
-			biggest = h;
-			most = memory;
-		}
-	}
-	if (!biggest || going >= missing || is_being_freed(n))
-		return;
-	cause = find_cause(n);
-	if (cause && !guest_memory_relieves(cause))
-		send_home(cause, guest_memory(cause));
-	else
-		send_home(biggest, most);
 }
 
 static void write_bound(struct node *n, uint64_t bound)
@@ -373,21 +296,42 @@ static void raise_bound(struct node *n, uint64_t now)
 	r->raised_ns = now;
 }
 
+static bool has_arrived(const struct helper *h)
+{
+	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
+}
+
+/* The table is static, because there may be no memory to allocate. Pages that follow a guest from home are no growth.
+ */
+static void evict(struct node *n, const struct policy_host *host)
+{
+	static struct policy_guest guests[GUESTS_MOST];
+	static struct helper *agents[GUESTS_MOST];
+	size_t count = 0;
+
+	for (struct helper *h = n->helpers; h && count < GUESTS_MOST; h = h->next) {
+		if (!has_arrived(h))
+			continue;
+		agents[count] = h;
+		guests[count++] = (struct policy_guest){.bytes = guest_memory(h),
+							.earlier_bytes = h->had ? h->had : h->rss,
+							.is_leaving = guest_memory_relieves(h),
+							.waits = host->is_at_bound && waits_for_memory(h)};
+	}
+	policy_host_evict(host, guests, count);
+	for (size_t i = 0; i < count; i++)
+		if (guests[i].is_evicted)
+			send_home(agents[i], guests[i].bytes);
+}
+
 /* Guests are at the bound. */
 static void release_stuck(struct node *n)
 {
 	struct guest_memory *r = n->room;
 	uint64_t now = clock_mono_ns();
-	bool has_cause = find_cause(n) || is_being_freed(n);
-	struct helper *h;
 
 	if (!r->stuck_ns)
 		r->stuck_ns = now;
-	make_room(n, part_of(n, MARK_PERCENT, MARK_LEAST));
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !guest_memory_relieves(h) &&
-		    (!has_cause || growth_of(h, guest_memory(h))) && waits_for_memory(h))
-			send_home(h, guest_memory(h));
 	if (now - r->stuck_ns >= STOP_NS)
 		raise_bound(n, now);
 }
@@ -398,15 +342,19 @@ static void check_memory(void *arg)
 {
 	struct node *n = arg;
 	uint64_t mark, mem_free, wait, left = bounds_enforce(n);
+	struct policy_host host;
 
 	n->room->look = NULL;
 	sampler_memory(&n->sampler);
 	note_growth(n);
-	mark = room_mark(n);
-	mem_free = left_after_arrivals(n, ARRIVAL_NS); /* its pages do not wait while another guest leaves */
-	if (mem_free < mark)
-		make_room(n, mark - mem_free);
-	if (at_bound(n)) {
+	host = host_of(n);
+	mark = policy_host_mark(&host);
+	mem_free = host.free = left_after_arrivals(n,
+						   ARRIVAL_NS); /* its pages do not wait while another guest leaves */
+	host.is_at_bound = at_bound(n);
+	if (mem_free < mark || host.is_at_bound)
+		evict(n, &host);
+	if (host.is_at_bound) {
 		release_stuck(n);
 		mem_free = mark; /* the next look is soon */
 	} else {
@@ -440,37 +388,33 @@ static void set_bound(struct node *n, uint64_t bound)
 
 uint64_t guest_memory_bound(const struct node *n)
 {
-	uint64_t part = part_of(n, BOUND_PERCENT, BOUND_LEAST);
+	const struct policy_host host = {.total = n->sampler.mem_total, .free = n->sampler.mem_free};
 
-	if (!n->sampler.mem_total)
-		return 0;
-	return read_used(n) + (n->sampler.mem_free > 2 * part ? n->sampler.mem_free - part : n->sampler.mem_free / 2);
+	return host.total ? policy_host_bound(&host, read_used(n)) : 0;
 }
 
 uint64_t guest_memory_needed(const struct node *n, uint64_t bytes)
 {
-	uint64_t mark = part_of(n, MARK_PERCENT, MARK_LEAST), reserve;
+	uint64_t mark = policy_host_mark(&(struct policy_host){.total = n->sampler.mem_total}), reserve;
 	struct policy_params params;
 
 	policy_params_init(&params);
-	reserve = part_of(n, params.reserve_percent, 0); /* below that the policy lets no guest in */
+	reserve = n->sampler.mem_total / 100 * params.reserve_percent; /* below that the policy lets no guest in */
 	return bytes + AGENT + (mark > reserve ? mark - reserve : 0);
 }
 
-/* Those that spill share what is free above the policy's reserve. Each of them gives back all that is missing. */
 void guest_memory_give_budget(struct helper *h)
 {
 	struct node *n = h->node;
-	uint64_t most = bounds_memory_of(h), has = guest_memory(h), keeps = part_of(n, SPILL_PERCENT, SPILL_LEAST),
-		 sharers = 0;
+	uint64_t has = guest_memory(h), sharers = 0;
+	struct policy_host host;
 	struct wire_helper_budget m;
 
 	for (const struct helper *other = n->helpers; other; other = other->next)
 		sharers += other->kind == HELPER_AGENT && other->home_reason == REASON_SPILLS;
 	sampler_memory(&n->sampler);
-	m.bytes = n->sampler.mem_free > keeps ? has + (n->sampler.mem_free - keeps) / MAX(sharers, 1)
-					      : MAX(has - MIN(has, keeps - n->sampler.mem_free), BUDGET_LEAST);
-	m.bytes = MIN(m.bytes, MAX(most - most / 8, BUDGET_LEAST)); /* it spills before it is at its bound */
+	host = host_of(n);
+	m.bytes = policy_spill_budget(&host, has, bounds_memory_of(h), sharers);
 	if (helper_send(h, NODE_FRAME(n, helper_budget, &m), -1) == 0 && has <= m.bytes)
 		h->relieve_ns = 0;
 }

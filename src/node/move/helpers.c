@@ -414,7 +414,6 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 		uint64_t more_us = m->cpu_us > t->away_cpu_us ? m->cpu_us - t->away_cpu_us : 0;
 
 		accounts_away(t, more_us);
-		t->looked_us += more_us; /* no sample follows the last figures of a process that ends */
 		t->away_cpu_us = m->cpu_us;
 		t->away_cpu_sys_us = m->cpu_sys_us;
 	}

@@ -17,9 +17,8 @@
 #include "node/core/node.h"
 #include "node/process/processes.h"
 
-#define STEP_NS (2 * NSEC_PER_SEC) /* between two shares of a keeper, */
-#define STEP_PART 3 /* each of which is this part of its node's room, */
-#define STEP_LEAST (8ULL << 20)
+#define STEP_NS (2 * NSEC_PER_SEC) /* between two shares of a keeper */
+#define NEARLY_BYTES (8ULL << 20) /* A keeper that lacks less has its share. */
 #define AFTER_END_NS (5 * NSEC_PER_SEC) /* in which gossip tells why a node wanted to be rid of one */
 #define BLOCK_BYTES 65536.0
 
@@ -70,7 +69,7 @@ static struct tracked *look_after(struct tracked *t, const struct wire_keeper_st
 	k->treat = TREAT_ALONE;
 	if (tracked_has_host(k) || k->move)
 		return k->move ? NULL : k;
-	if (!is_new || !policy_roomiest(t->node->policy, STEP_PART * STEP_LEAST, t->host, to) ||
+	if (!is_new || !policy_spill_host(t->node->policy, t->host, to) ||
 	    !move_start(t->node, k, to, false, MOVE_KEEPER, on_keeper_moved, (void *)(intptr_t)k->pid, NULL))
 		(void)spilling_ends_keeper(k);
 	return NULL;
@@ -79,25 +78,25 @@ static struct tracked *look_after(struct tracked *t, const struct wire_keeper_st
 static void spread_store(struct tracked *t)
 {
 	struct spilling *s = &t->shepherd->spilling;
-	uint64_t placed = policy_spare_bytes(t->node->policy), room;
+	uint64_t placed = 0, share;
 	const struct wire_keeper_state *there = NULL;
 	char to[NODE_NAME_MAX + 1];
 	bool settled = true;
 
-	room = policy_roomiest(t->node->policy, STEP_PART * STEP_LEAST, t->host, to);
+	for (size_t i = 0; i < s->keepers_n; i++)
+		placed += s->keepers[i].most;
+	share = policy_keeper_share(t->node->policy, s->stored, placed, t->host, to);
 	for (const struct wire_keeper_state *state = s->keepers; state < s->keepers + s->keepers_n; state++) {
 		const struct tracked *k = look_after(t, state);
 
-		placed += state->most;
-		settled &= k && (state->bytes + STEP_LEAST > state->most);
+		settled &= k && (state->bytes + NEARLY_BYTES > state->most);
 		there = k && !strcmp(k->host, to) ? state : there;
 	}
 	if (!settled)
 		s->not_before_ns = MAX(s->not_before_ns, clock_mono_ns() + NSEC_PER_SEC / 2);
-	if (!room || placed + STEP_LEAST > s->stored || clock_mono_ns() < s->not_before_ns)
+	if (!share || clock_mono_ns() < s->not_before_ns)
 		return;
-	order_keeper(t->shepherd, there ? there->pid : 0,
-		     there ? there->most + MIN(s->stored - placed, room / STEP_PART) : 0);
+	order_keeper(t->shepherd, there ? there->pid : 0, there ? there->most + share : 0);
 }
 
 void spilling_heard(struct helper *h, const struct wire_helper_spill *m)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Takes the processes that compute into families of their own, for the users who want that, and lets them go again.
+ * Takes the processes that compute into families of their own, for the users who want that.
  * Promise: a process that does not compute costs nothing beyond its sample, and nothing about it is changed. Must not:
  * take one for its parent's sake, unless it was born on a host.
  *
@@ -19,7 +19,6 @@
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "node/core/users.h"
-#include "node/move/moves.h"
 #include "processes.h"
 
 #define FORMAT 1
@@ -27,8 +26,6 @@
 #define BUSY_SAMPLES 5 /* in a row, in which it wants at least */
 #define BUSY_MILLI 700 /* of a processor */
 #define KERNEL_PART 3 /* a server under load, or a copy, spends more than this part of its time in the kernel */
-#define RESTS_NS (60 * NSEC_PER_SEC) /* if it computes for less than */
-#define RESTS_US 3000000 /* in that time, it is let go */
 #define ANCESTORS_MOST 32
 #define ANSWER_NS (5 * NSEC_PER_SEC) /* for which the setting is not applied to a user anew */
 
@@ -310,42 +307,23 @@ static void take(struct node *n, struct sample_proc *p)
 	n->families_dirty = true;
 }
 
-static bool is_over(const struct node *n, struct tracked *t)
+/* The planner lets such a process go, and also one that rests. */
+static void check_wanted(struct node *n, struct tracked *t, void *arg)
 {
 	struct automatic *a = &t->automatic;
-	uint64_t now = clock_mono_ns();
-	bool has_other_program;
 
+	if (!a->is)
+		return;
 	if (!a->program)
 		a->program = t->measured.keys[0];
-	has_other_program = t->measured.keys[0] && a->program != t->measured.keys[0];
-	if (!a->busy_ns || t->looked_us >= a->busy_us + RESTS_US) {
-		a->busy_ns = now;
-		a->busy_us = t->looked_us;
-	}
-	return now > a->busy_ns + RESTS_NS || has_other_program || !is_on(n, t->ruid);
-}
-
-/* One that home has no room for stays in its family, so that its host can still be rid of it. */
-static void let_go(struct node *n, struct tracked *t, void *arg)
-{
-	struct err e = {0};
-
-	if (!t->automatic.is || !is_over(n, t) || t->move || tracked_on_disk(t))
-		return;
-	if (!t->host[0]) {
-		family_leave(t);
-	} else if (t->treat != TREAT_ALONE && clock_mono_ns() >= t->not_before_ns) {
-		t->not_before_ns = clock_mono_ns() + RESTS_NS;
-		(void)move_start(n, t, "", false, MOVE_LET_GO, NULL, NULL, &e);
-	}
+	a->is_unwanted = (t->measured.keys[0] && a->program != t->measured.keys[0]) || !is_on(n, t->ruid);
 }
 
 void automatic_second(struct node *n)
 {
 	bool wanted = *n->settings.programs_auto.text || json_object_size(n->choices->users);
 
-	tracked_each(n, let_go, NULL);
+	tracked_each(n, check_wanted, NULL);
 	for (size_t i = 0; wanted && i < n->sampler.n_procs; i++) {
 		struct sample_proc *p = &n->sampler.procs[i];
 

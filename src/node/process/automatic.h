@@ -13,7 +13,7 @@ struct tracked;
 struct automatic { /* of one process */
 	bool is; /* it is in a family for that reason alone */
 	uint64_t program; /* that it executed then: struct program */
-	uint64_t busy_ns, busy_us; /* when it had last computed for a while, and its CPU time then */
+	bool is_unwanted; /* it executes another one now, or its user has turned `auto` off */
 };
 
 struct automatic_state { /* of one user */

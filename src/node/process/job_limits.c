@@ -12,15 +12,14 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "node/balance/policy.h"
 #include "node/move/helpers.h"
-#include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "shared_pages.h"
 
 #define AGAIN_NS (10 * NSEC_PER_SEC)
 #define LOOK_NS (4 * NSEC_PER_SEC)
-#define GREW_NS (600 * NSEC_PER_SEC) /* at home, for who had more memory than it may */
 
 /* ---- processors -------------------------------------------------------------------------------------------------- */
 
@@ -155,21 +154,15 @@ static uint64_t memory_away(const struct tracked *t, bool exact)
 
 void job_limits_look(struct tracked *t)
 {
-	struct node *n = t->node;
-	struct err e = {0};
+	struct policy_event ev = {.type = POLICY_EV_GROUP, .now_ns = clock_mono_ns(), .group.pid = t->pid};
 
-	job_find(&t->job, n->name, t->pid);
-	t->job_looked_ns = clock_mono_ns();
-	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory ||
-	    memory_away(t, true) <= t->job.memory)
+	job_find(&t->job, t->node->name, t->pid);
+	t->job_looked_ns = ev.now_ns;
+	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory)
 		return;
-	if (t->homecoming.refused && homecoming_check(t, MOVE_GREW, NULL) < 0) /* that was logged the first time */
-		return;
-	log_info("process %d (%s) comes home: with its %llu MiB, its job has more memory than it may", t->pid, t->comm,
-		 (unsigned long long)t->shepherd->rss >> 20);
-	t->not_before_ns = clock_mono_ns() + GREW_NS;
-	if (!move_start(n, t, n->name, false, MOVE_GREW, NULL, NULL, &e))
-		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
+	ev.group.away_bytes = memory_away(t, true);
+	ev.group.room = t->job.memory;
+	(void)policy_event(t->node, &ev, nullptr);
 }
 
 /* ---- each second ------------------------------------------------------------------------------------------------- */

@@ -156,6 +156,7 @@ static uint32_t flags_of(const struct tracked *t)
 	flags |= t->measured.is_parent ? POLICY_TASK_PARENT : 0;
 	flags |= t->measured.old_comm[0] ? POLICY_TASK_BEFORE_EXEC : 0;
 	flags |= t->automatic.is ? POLICY_TASK_ADOPTED : 0;
+	flags |= t->automatic.is_unwanted ? POLICY_TASK_UNWANTED : 0;
 	flags |= tracked_on_disk(t) ? POLICY_TASK_ON_DISK : 0;
 	flags |= tracked_on_disk(t) && t->frozen_until == UNTIL_MOVED ? POLICY_TASK_KEPT_ON_DISK : 0;
 	return flags;
@@ -264,7 +265,6 @@ static void read_cpu_time(struct tracked *t)
 
 	if (clock_getcpuclockid(t->pid, &clock) == 0 && clock_gettime(clock, &ts) == 0)
 		t->measured.home_cpu_us = (uint64_t)ts.tv_sec * 1'000'000 + (uint64_t)ts.tv_nsec / NSEC_PER_USEC;
-	t->looked_us = MAX(t->looked_us, t->measured.home_cpu_us + t->away_cpu_us);
 }
 
 /* Returns false if the process has ended. A forked child may execute a program of its parent's name. */

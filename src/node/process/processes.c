@@ -463,8 +463,6 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 		now.received = t->shepherd->bytes_out;
 	}
 	usage_add(&t->usage, &now, n->sampler.last_ns);
-	if (now.cpu_us > t->looked_us)
-		t->looked_us = now.cpu_us;
 	if (t->family && t->ruid == 0) /* it may become another user without another program */
 		tracked_read_user(t);
 	if (strcmp(t->comm, p->comm) != 0)

@@ -87,7 +87,6 @@ struct tracked {
 		uint32_t cpu_milli;
 		uint64_t ns;
 	} job_told;
-	uint64_t looked_us; /* its CPU time on all nodes, as known last */
 	struct policy_job request; /* of a root: what `godwit run` has asked for */
 	struct turn *turn; /* its call in the start queue; NULL: it has none */
 	bool was_warned; /* `godwit run` has said that the named node cannot be had */

@@ -2,8 +2,8 @@
 /*
  * The workers of a pool share their parent's data, and cost home nearly nothing. Each one that has been away has all of
  * it for itself, and a call or a signal may bring it home at any time.
- * Promise: only so many leave unasked that their copies fit into half of what home and their job have free. The other
- * half is for growth. Must not: keep a process from coming home.
+ * Promise: only so many leave unasked as the planner has room for their copies, at home and in their job. Must not:
+ * keep a process from coming home.
  *
  * The daemon may not read smaps. So a child that has executed no program counts as sharing all that it or its parent
  * has, whichever is less. That needs no record, and holds for a child that was born on a host.
@@ -87,11 +87,6 @@ static int refuse(struct err *e, const struct tracked *t, uint64_t bytes, const 
 			  t->pid, (unsigned long long)bytes >> 20, who, (unsigned long long)room >> 20);
 }
 
-static uint64_t room_left(uint64_t free_bytes, uint64_t copies)
-{
-	return free_bytes / 2 > copies ? free_bytes / 2 - copies : 0;
-}
-
 int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e)
 {
 	struct node *n = t->node;
@@ -105,9 +100,9 @@ int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e)
 	c.group = job.memory_group;
 	tracked_each(n, add_copy, &c);
 	sampler_memory(&n->sampler); /* the parent may just have loaded its data */
-	room = room_left(n->sampler.mem_free, c.of_all);
+	room = policy_room_for_copies(n->sampler.mem_free, c.of_all);
 	if (bytes > room)
 		return refuse(e, t, bytes, "its home", room);
-	room = room_left(job.memory, c.of_job);
+	room = policy_room_for_copies(job.memory, c.of_job);
 	return job.memory_group && bytes > room ? refuse(e, t, bytes, "its job", room) : 0;
 }

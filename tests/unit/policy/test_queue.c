@@ -367,6 +367,46 @@ static void the_jobs_of_an_earlier_daemon_keep_their_reservations(void **state)
 	expect("rw");
 }
 
+/* Returns the first action of a round in which the task has used so much CPU time. */
+static struct policy_action plan_with(struct policy_task t, uint64_t cpu_s)
+{
+	struct policy_actions actions;
+
+	t.cpu_us = cpu_s * 1'000'000;
+	(void)step(0, (struct policy_event){.type = POLICY_EV_TASK, .task = t});
+	actions = step(0, (struct policy_event){.type = POLICY_EV_PLAN});
+	return actions.n ? actions.a[0] : (struct policy_action){0};
+}
+
+static void an_adopted_task_comes_home_and_is_let_go_when_it_rests(void **state)
+{
+	struct policy_task t = {.pid = 7, .job = 7, .flags = POLICY_TASK_ADOPTED, .host = "n1"};
+
+	begin(2);
+	for (uint64_t cpu_s = 10; cpu_s <= 30; cpu_s += 5) {
+		assert_int_equal(plan_with(t, cpu_s).type, 0);
+		cluster_run(story.cluster, 40'000);
+	}
+	assert_int_equal(plan_with(t, 31).type, 0);
+	cluster_run(story.cluster, 30'000);
+	assert_int_equal(plan_with(t, 31).move.motive, POLICY_LET_GO);
+	(void)step(0, (struct policy_event){.type = POLICY_EV_MOVE_DONE, .move = {.id.pid = 7, .ok = true}});
+	t.host[0] = '\0';
+	assert_int_equal(plan_with(t, 31).type, POLICY_DO_RELEASE);
+}
+
+static void a_task_that_outgrows_its_control_group_comes_home(void **state)
+{
+	struct policy_event ev = {.type = POLICY_EV_GROUP, .group = {.pid = 7, .away_bytes = GIB, .room = GIB}};
+
+	begin(2);
+	assert_int_equal(plan_with((struct policy_task){.pid = 7, .job = 7, .host = "n1"}, 1).type, 0);
+	assert_int_equal(step(0, ev).n, 0);
+	ev.group.away_bytes++;
+	assert_int_equal(step(0, ev).a[0].move.motive, POLICY_LIMIT);
+	assert_int_equal(step(0, ev).n, 0);
+}
+
 static int clean_up(void **state)
 {
 	cluster_free(story.cluster);
@@ -395,6 +435,8 @@ int main(void)
 	    cmocka_unit_test(a_host_that_bars_a_user_is_not_asked_for_each_job),
 	    cmocka_unit_test(a_job_that_cannot_move_pauses_until_home_has_room),
 	    cmocka_unit_test(the_jobs_of_an_earlier_daemon_keep_their_reservations),
+	    cmocka_unit_test(an_adopted_task_comes_home_and_is_let_go_when_it_rests),
+	    cmocka_unit_test(a_task_that_outgrows_its_control_group_comes_home),
 	};
 
 	return cmocka_run_group_tests(tests, nullptr, clean_up);

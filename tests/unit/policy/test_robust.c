@@ -236,6 +236,11 @@ static void random_event(struct policy_event *ev)
 		ev->reservation.barred = rnd() % 2;
 		name(ev->reservation.node);
 		break;
+	case POLICY_EV_GROUP:
+		ev->group = (struct policy_group){.pid = pid()};
+		ev->group.away_bytes = size();
+		ev->group.room = size();
+		break;
 	case POLICY_EV_RETURN:
 		ev->ret = (struct policy_return){.op = rnd() % (POLICY_RETURN__MAX + 1), .pid = pid(), .bytes = size()};
 		ev->ret.group = rnd() % 3;
