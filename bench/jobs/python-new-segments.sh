@@ -3,6 +3,7 @@
 # A pool of two takes spectra of signals. Each batch of 8 MB comes in a new shared_memory segment, and is changed in place.
 # Needs: python3-numpy
 # Kind: stays
+# Model: tasks=2 serial=0.35 confined_percent=100
 n=$(((135 * SCALE + 99) / 100))
 
 prepare() {

@@ -3,6 +3,7 @@
 # Two workers of a pool smooth their halves of a grid of 128 MB, in place in shared memory, step by step.
 # Needs: python3-numpy
 # Kind: stays
+# Model: tasks=2 serial=0.1 confined_percent=100
 n=$(((85 * SCALE + 99) / 100))
 
 prepare() {

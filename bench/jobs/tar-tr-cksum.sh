@@ -3,6 +3,7 @@
 # tar | tr | cksum strips the carriage returns from gigabytes of logs, and takes their checksum.
 # Needs: tar gawk
 # Kind: stays
+# Model: tasks=2 memory=2M calls=3000 stream=600M
 n=$(((60 * SCALE + 99) / 100))
 
 prepare() {

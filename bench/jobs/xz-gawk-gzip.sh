@@ -3,6 +3,7 @@
 # xz -d | gawk | gzip over a log.
 # Needs: xz-utils gawk gzip
 # Kind: spreads
+# Model: tasks=2 memory=1M calls=100 stream=10M
 n=$(((10 * SCALE + 99) / 100))
 
 prepare() {
