@@ -345,17 +345,28 @@ bool job_will_end(const struct policy *p, const struct job *j)
 	return job_activity(p, j) <= ACTIVITY_RESTS && p->now < j->busy_ns + LONG_REST_NS;
 }
 
+static bool is_queued_or_blocked(const struct job *j)
+{
+	return job_is_queued(j) || j->is_blocked;
+}
+
 /* Returns true if it is news that the first job may be waiting for the second. */
 static bool note_dependency(struct job *j, struct job *on)
 {
 	bool is_news;
 
-	if (!j || !on || job_is_queued(j) || !(job_is_queued(on) || on->is_blocked))
+	if (!j || !on || job_is_queued(j) || !is_queued_or_blocked(on))
 		return false;
 	is_news = !j->is_blocked;
 	j->is_blocked = true;
 	on->is_awaited = job_is_queued(on);
 	return is_news;
+}
+
+/* A stage that has grown and now sleeps has worked on its input, so its size says what it needs. */
+static bool has_output_waiting(const struct policy *p, const struct job *stage)
+{
+	return stage->is_blocked && stage->state == JOB_RUNNING && p->now >= stage->busy_ns + 2 * STEADY_NS;
 }
 
 static bool mark_neighbours(const struct policy *p, struct job *j)
@@ -364,10 +375,12 @@ static bool mark_neighbours(const struct policy *p, struct job *j)
 	struct job *outer = job_by_pid(p, j->asked.outer);
 	bool is_news = note_dependency(outer, j);
 
-	if (outer && outer->is_blocked && (job_is_queued(j) || j->is_blocked))
+	if (outer && outer->is_blocked && is_queued_or_blocked(j))
 		outer->lends_memory = true;
 	is_news |= note_dependency(upstream, j);
 	is_news |= note_dependency(j, upstream);
+	if (upstream && is_queued_or_blocked(j) && has_output_waiting(p, upstream))
+		upstream->lends_memory = true;
 	is_news |= note_dependency(downstream, j);
 	is_news |= note_dependency(j, downstream);
 	return is_news;

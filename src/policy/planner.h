@@ -138,7 +138,7 @@ struct job {
 	uint32_t earlier, later, next_of_user;
 	int64_t upstream, downstream; /* the jobs at the other ends of its pipes, or 0 */
 	bool is_stopped, is_paused, is_awaited, is_blocked;
-	bool lends_memory; /* to a job that it has started. The stages of a pipeline need theirs at the same time. */
+	bool lends_memory; /* to a job that it has started, or to a later stage of its pipeline */
 	enum policy_why why;
 	unsigned ahead, own_ahead;
 	uint64_t hopeless_ns; /* since when no job's end could make room for it */

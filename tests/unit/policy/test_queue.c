@@ -233,16 +233,34 @@ static void all_stages_of_a_pipeline_start(void **state)
 	expect("rrr");
 }
 
+static void submit_pipeline(uint64_t taken_bytes)
+{
+	for (int64_t pid = 1; pid <= 2; pid++) {
+		struct policy_job stage = {
+		    .pid = pid, .bytes = 6 * GIB, .input_pipe = 10 + pid, .output_pipe = 11 + pid};
+
+		submit(stage, taken_bytes);
+	}
+}
+
 static void a_pipeline_that_cannot_fit_is_refused(void **state)
 {
 	begin(1);
-	for (int64_t pid = 1; pid <= 2; pid++)
-		submit(
-		    (struct policy_job){.pid = pid, .bytes = 6 * GIB, .input_pipe = 10 + pid, .output_pipe = 11 + pid},
-		    MIB);
+	submit_pipeline(6 * GIB);
 	story.job[1].sleeps = true;
 	pass(40);
 	expect("rx");
+}
+
+static void a_stage_lends_the_memory_that_it_has_not_needed(void **state)
+{
+	begin(1);
+	submit_pipeline(GIB);
+	pass(5);
+	expect("rw");
+	story.job[1].sleeps = true;
+	pass(3);
+	expect("rr");
 }
 
 static void a_blocked_host_is_awaited_for_five_minutes(void **state)
@@ -426,6 +444,7 @@ int main(void)
 	    cmocka_unit_test(an_inner_job_borrows_from_the_job_that_waits_for_it),
 	    cmocka_unit_test(all_stages_of_a_pipeline_start),
 	    cmocka_unit_test(a_pipeline_that_cannot_fit_is_refused),
+	    cmocka_unit_test(a_stage_lends_the_memory_that_it_has_not_needed),
 	    cmocka_unit_test(a_blocked_host_is_awaited_for_five_minutes),
 	    cmocka_unit_test(a_guest_that_needs_home_waits_for_its_room_and_comes_first),
 	    cmocka_unit_test(it_does_not_wait_for_a_job_that_may_be_waiting_for_it),
