@@ -5,6 +5,9 @@
 Promise: no flag and no tuning; each run with Godwit gets a new sandbox, whose daemon has learned nothing. Must not: judge a
 job that fails, or whose result differs from that of the plain run.
 
+The gain by CPU time compares the processors that the job itself has kept busy. A machine's changing speed does not affect
+it, but it flatters a job that spins or runs more slowly on its host.
+
 A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usual work:
 
   # Needs: ...   its Debian packages; without them it is left out
@@ -21,6 +24,7 @@ import json
 import os
 import pty
 import pwd
+import resource
 import select
 import shutil
 import statistics
@@ -54,6 +58,7 @@ class Run(NamedTuple):
     seconds: float
     result: str  # This is a digest.
     host_idle: float  # This is a share of the whole run, in per cent.
+    processors: float  # This is the job's own CPU time on all nodes, divided by `seconds`.
 
 
 def header(path: Path, name: str) -> list[str]:
@@ -73,6 +78,17 @@ def busy_seconds(cpus: set[int]) -> float:
     rows = [line.split() for line in Path('/proc/stat').read_text().splitlines()]
     idle_ticks = sum(int(row[4]) + int(row[5]) for row in rows if row[0] in names)
     return len(cpus) * time.monotonic() - idle_ticks / os.sysconf('SC_CLK_TCK')
+
+
+def children_seconds() -> float:
+    """The CPU time of our descendants that have ended. It lacks what they have used on a host."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def host_seconds(box: measure.Sandbox) -> float:
+    events = box.json_lines('n1', 'log', '--last', '5000')
+    return sum(float(event['used'].get('n2', 0)) for event in events if event['event'] == 'ended') / 1e6
 
 
 def keep_logs(box: measure.Sandbox, directory: Path) -> None:
@@ -149,15 +165,17 @@ class Job:
             host_cpus = os.sched_getaffinity(box.nodes()[-1]['pid'])
             if not plain:
                 box.rest()
-            began, busy_before = time.monotonic(), busy_seconds(host_cpus)
+            began, busy_before, cpu_before = time.monotonic(), busy_seconds(host_cpus), children_seconds()
             job = box.start('n1', *self.env, f'PATH={way.build}/src:/usr/bin:/bin', 'setsid', '-w', '-c', 'bash', '-c', line, str(self.script),
                             user=self.user.pw_name, cwd=directory, stdin=inner, stdout=inner, stderr=inner)
             said = drain(outer, job)
             seconds, busy = time.monotonic() - began, busy_seconds(host_cpus) - busy_before
             if job.wait():
                 raise measure.Failed(f'exit status {job.returncode} ({way}): {said}')
+            cpu = children_seconds() - cpu_before
+            cpu += 0 if plain else host_seconds(box)
         idle = min(max(1 - busy / (seconds * self.cpus), 0), 1)
-        return Run(seconds, hashlib.sha256(self.call('result', directory)).hexdigest(), 100 * idle)
+        return Run(seconds, hashlib.sha256(self.call('result', directory)).hexdigest(), 100 * idle, cpu / seconds)
 
 
 def run_in_turn(job: Job, ways: list[Way], rounds: int, logs: str) -> dict[Way, list[Run]]:
@@ -219,6 +237,8 @@ def bench() -> None:
             for way in ways:
                 gains = measure.ratios(plain, [run.seconds for run in runs[way]])
                 medians[kind, way].append(results.row(f'{name}, {way}: plain / godwit run', gains))
+                shares = measure.ratios([run.processors for run in runs[way]], [run.processors for run in runs[Way(PLAIN)]])
+                results.row(f'{name}, {way}: the same by CPU time', shares)
                 if simulated := simulated_gain(path, statistics.median(plain), a.scale, way):
                     results.row(f'{name}, {way}: the same in the simulator', [simulated])
                 results.row(f'{name}, {way}: the host idles', [run.host_idle for run in runs[way]], '%')

@@ -74,7 +74,7 @@ struct task {
 	uint64_t trips, stream_bytes; /* that it would cause in a second of CPU time */
 	uint64_t hold_us; /* It stays at home until its program has used this much CPU time. */
 	uint32_t loss_milli; /* of the stay that has caused that */
-	bool has_gained, has_failed;
+	bool has_gained, has_failed, shares_memory;
 	/* Its moves: */
 	bool is_left_to_balancer;
 	unsigned refusals;
@@ -158,6 +158,7 @@ struct job {
 	/* Its experiments: */
 	int64_t balance_us; /* gains less losses of its finished stays */
 	int64_t open_us; /* the same of those that are under way */
+	int64_t forgiven_us; /* the loss of its first experiment, which is not in the balance */
 	uint64_t first_failure_ns;
 	uint64_t launched_ns; /* when it started, or a task of it last left or ended on a host */
 };

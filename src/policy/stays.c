@@ -109,6 +109,8 @@ static void charge_job(struct policy *p, struct job *j, const struct stay *s, bo
 		j->first_failure_ns = p->now;
 	if (s->gain_us >= 0 || s->since_ns >= j->first_failure_ns)
 		j->balance_us += s->gain_us;
+	else
+		j->forgiven_us -= s->gain_us;
 }
 
 void stay_end(struct policy *p, struct task *t, bool returned)
@@ -177,6 +179,15 @@ int64_t stay_open_us(const struct policy *p, const struct task *t, const struct 
 	return s->gain_us - (s->best_gain_us > 0 ? 0 : s->price_us);
 }
 
+/* A guest comes home when it touches memory that it shares for writing. And a task that has failed may have got past
+ * the cause, but its siblings have yet to meet it. */
+static bool is_likely_to_fail(const struct policy *p, const struct task *t, const struct job *j)
+{
+	const struct program *siblings = program_find(p, t->last.keys[POLICY_KEYS - 1]);
+
+	return t->shares_memory || (j->first_failure_ns && siblings && siblings->known.hold_us && !t->has_failed);
+}
+
 /* A job's first experiment may consist of several moves, which together risk one second of home's processors. */
 static bool can_afford_move(const struct policy *p, const struct task *t, const struct job *j)
 {
@@ -184,6 +195,8 @@ static bool can_afford_move(const struct policy *p, const struct task *t, const 
 	int64_t budget_us = j->balance_us + j->open_us + home_us / 100 * REGRET_PERCENT;
 	int64_t credit_us = (int64_t)(RETRY_MOVES * move_price_us(p));
 
+	if (is_likely_to_fail(p, t, j))
+		return budget_us - j->forgiven_us >= stake_us(p, t);
 	if (j->first_failure_ns)
 		return budget_us >= 0 && budget_us + credit_us >= stake_us(p, t);
 	if (j->open_us >= 0)

@@ -133,7 +133,7 @@ static void start_program(struct policy *p, struct task *t)
 	t->program_ns = p->now;
 	t->program_us = t->last.cpu_us;
 	t->counted_us = t->trips = t->stream_bytes = t->hold_us = 0;
-	t->is_counted = t->is_loading = t->is_steady = t->has_gained = t->has_failed = false;
+	t->is_counted = t->is_loading = t->is_steady = t->has_gained = t->has_failed = t->shares_memory = false;
 	t->refusals = 0;
 	t->not_before_ns = t->refused.until = 0;
 }
@@ -365,6 +365,7 @@ int task_update(struct policy *p, const struct policy_task *e)
 	if (has_new_keys)
 		memcpy(t->last.keys, e->keys, sizeof(e->keys));
 	t->last.flags = e->flags;
+	t->shares_memory |= (e->flags & POLICY_TASK_SHARES) != 0;
 	if (e->flags & POLICY_TASK_PAUSED && !t->is_paused)
 		take_over_pause(p, t, j);
 	measure_service(p, t, used_us);
