@@ -6,7 +6,7 @@ Promise: no flag and no tuning; each run with Godwit gets a new sandbox, whose d
 job that fails, or whose result differs from that of the plain run.
 
 The gain by CPU time compares the processors that the job itself has kept busy. A machine's changing speed does not affect
-it, but it flatters a job that spins or runs more slowly on its host.
+it, but it flatters a job that spins or runs more slowly on its host. It is left out if nobody waits for the job's workers.
 
 A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usual work:
 
@@ -238,7 +238,8 @@ def bench() -> None:
                 gains = measure.ratios(plain, [run.seconds for run in runs[way]])
                 medians[kind, way].append(results.row(f'{name}, {way}: plain / godwit run', gains))
                 shares = measure.ratios([run.processors for run in runs[way]], [run.processors for run in runs[Way(PLAIN)]])
-                results.row(f'{name}, {way}: the same by CPU time', shares)
+                if all(run.processors > 0.8 * a.cpus for run in runs[Way(PLAIN)]):
+                    results.row(f'{name}, {way}: the same by CPU time', shares)
                 if simulated := simulated_gain(path, statistics.median(plain), a.scale, way):
                     results.row(f'{name}, {way}: the same in the simulator', [simulated])
                 results.row(f'{name}, {way}: the host idles', [run.host_idle for run in runs[way]], '%')

@@ -5,7 +5,9 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +18,8 @@
 #define READS 1
 #define WRITES 2
 #define FILES_SHIFT 2 /* the same bits for files */
+
+constexpr uint64_t SHARED_BYTES = 1 << 20;
 
 enum kind { KIND_FREE, KIND_FILE, KIND_PIPE, KIND_OTHER /* home has to read and write it */ };
 
@@ -74,6 +78,23 @@ static unsigned others_of(int64_t pid)
 	return others;
 }
 
+/* Less shared memory holds only locks and counters. A mapping that cannot be written moves with its process. */
+static bool writes_shared_memory(int64_t pid)
+{
+	_cleanup_fclose_ FILE *maps = nullptr;
+	char path[40], kib[32], mode[5];
+	uint64_t start, end;
+
+	(void)snprintf(path, sizeof(path), "/proc/%lld/maps", (long long)pid);
+	if (proc_read_status((pid_t)pid, "RssShmem", kib, sizeof(kib)) == 0 &&
+	    strtoull(kib, nullptr, 10) >= SHARED_BYTES >> 10)
+		maps = fopen(path, "re");
+	while (maps && fscanf(maps, "%" SCNx64 "-%" SCNx64 " %4s%*[^\n]", &start, &end, mode) == 3)
+		if (mode[1] == 'w' && mode[3] == 's' && end - start >= SHARED_BYTES)
+			return true;
+	return false;
+}
+
 int io_read(int64_t pid, struct wire_process_io *ret)
 {
 	struct proc_io io;
@@ -86,6 +107,7 @@ int io_read(int64_t pid, struct wire_process_io *ret)
 					.writes = io.writes,
 					.read_bytes = io.read_bytes,
 					.written_bytes = io.written_bytes,
-					.others = (uint8_t)others_of(pid)};
+					.others = (uint8_t)others_of(pid),
+					.shares = writes_shared_memory(pid)};
 	return 0;
 }

@@ -39,7 +39,7 @@ enum policy_task_flag {
 	POLICY_TASK_PAUSED = 1 << 11, /* This planner or an earlier one has paused the task. */
 	POLICY_TASK_UNWANTED =
 	    1 << 12, /* The adopted task runs another program now, or its user has turned `auto` off. */
-	POLICY_TASK_SHARES = 1 << 13, /* The task has touched more than a few pages of shared memory. */
+	POLICY_TASK_SHARES = 1 << 13, /* The task works in shared memory that it may write. */
 };
 
 /* Why a task has come to its present place. */

@@ -29,7 +29,6 @@ constexpr unsigned CHILDREN_MAX = 64; /* new ones, likewise */
 constexpr unsigned DEPTH_MAX = 8;
 constexpr unsigned POLLS_PER_CALL = 4; /* Further polls are a spin, unless the host says that they have cost time. */
 constexpr uint64_t EXEC_NS = 10 * NSEC_PER_SEC; /* A caller of Register need not execute anything. */
-constexpr uint64_t SHARED_BYTES = 1 << 20; /* Less shared memory holds only locks and counters. */
 constexpr uint64_t SMALL_BYTES = 8 << 20; /* Below this size, it does not matter what kind of memory a process has. */
 
 /* ---- keys ------------------------------------------------------------------------------------------------------ */
@@ -82,7 +81,7 @@ static void read_keys(struct tracked *t, const char *comm)
 
 /* ---- memory ---------------------------------------------------------------------------------------------------- */
 
-static uint64_t undroppable_bytes(pid_t pid, uint64_t *ret_shared)
+static uint64_t undroppable_bytes(pid_t pid)
 {
 	_cleanup_free_ char *status = nullptr;
 	uint64_t sum = 0, kib;
@@ -92,7 +91,6 @@ static uint64_t undroppable_bytes(pid_t pid, uint64_t *ret_shared)
 	for (const char *const *field = (const char *const[]){"RssAnon", "RssShmem", "VmSwap", nullptr}; *field;
 	     field++)
 		sum += sample_parse_field(status, *field, &kib) == 0 ? kib << 10 : 0;
-	*ret_shared = sample_parse_field(status, "RssShmem", &kib) == 0 ? kib << 10 : 0;
 	return sum;
 }
 
@@ -105,9 +103,9 @@ static void measure_size(struct tracked *t, const struct proc_stat *st)
 	bool is_forked = st->flags & PROC_FORKED;
 
 	if (rss != m->rss || is_forked)
-		m->own_bytes = m->private_bytes = rss < SMALL_BYTES ? rss : undroppable_bytes(t->pid, &m->shared_bytes);
+		m->own_bytes = m->private_bytes = rss < SMALL_BYTES ? rss : undroppable_bytes(t->pid);
 	if (is_forked && rss >= SMALL_BYTES)
-		m->own_bytes = MAX(m->own_bytes - MIN(m->own_bytes, undroppable_bytes(st->ppid, &(uint64_t){0})),
+		m->own_bytes = MAX(m->own_bytes - MIN(m->own_bytes, undroppable_bytes(st->ppid)),
 				   MIN(m->own_bytes, st->minflt * page));
 	m->rss = rss;
 }
@@ -154,7 +152,6 @@ static uint32_t flags_of(const struct tracked *t)
 	flags |= is_stopped ? POLICY_TASK_STOPPED : 0;
 	flags |= is_in_transit ? POLICY_TASK_LEAVING : 0;
 	flags |= t->is_paused ? POLICY_TASK_PAUSED : 0;
-	flags |= !t->host[0] && t->measured.shared_bytes >= SHARED_BYTES ? POLICY_TASK_SHARES : 0;
 	flags |= spills ? POLICY_TASK_SPILLS : 0;
 	flags |= t->measured.is_parent ? POLICY_TASK_PARENT : 0;
 	flags |= t->measured.old_comm[0] ? POLICY_TASK_BEFORE_EXEC : 0;
@@ -389,7 +386,7 @@ void measure_counts_came(struct node *n, struct wire_list processes)
 		if (!t->host[0])
 			read_cpu_time(t);
 		ev = task_event(t);
-		ev.task.flags |= POLICY_TASK_COUNTED;
+		ev.task.flags |= POLICY_TASK_COUNTED | (one.shares ? POLICY_TASK_SHARES : 0);
 		ev.task.io = (struct policy_io){.reads = one.reads,
 						.writes = one.writes,
 						.read_bytes = one.read_bytes,

@@ -22,7 +22,6 @@ struct away_totals {
 struct measured {
 	uint64_t keys[POLICY_KEYS]; /* of its program; 0: they have to be read again */
 	uint64_t home_cpu_us, rss, own_bytes;
-	uint64_t shared_bytes; /* resident in shared memory or tmpfs */
 	uint64_t private_bytes; /* that a move carries, also those that it shares with its parent */
 	uint64_t calls, lost_us, carried_bytes; /* of all its stays */
 	enum policy_arrival arrival;
