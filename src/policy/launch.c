@@ -12,6 +12,7 @@
 #include "internal.h"
 
 constexpr unsigned POLLING_PERCENT = 2;
+constexpr unsigned FRUITLESS_FACTOR = 4; /* Polling gets so many times less for jobs that have gained nothing by it. */
 constexpr uint64_t POLL_LEAST_NS = 2 * MS;
 constexpr uint64_t PARENT_NS = 500 * MS; /* A wrapper gets this long to execute the program that its user means. */
 constexpr uint64_t NAMED_NS = 2000 * MS; /* After this time a task goes to its named node as it is. */
@@ -279,6 +280,11 @@ static uint64_t pause_for_speed(const struct policy *p, const struct task *t, co
 	return MIN(MAX(calm_ns / 16, price_ns / 4), 4 * price_ns);
 }
 
+static bool polling_may_pay(const struct policy *p, const struct job *j)
+{
+	return j->balance_us > 0 || j->open_us || p->now < j->launched_ns + setup_us(p) * 1000 / 2;
+}
+
 static bool is_about_to_leave(const struct policy *p, const struct task *t)
 {
 	bool is_starting = t->last.flags & POLICY_TASK_BEFORE_EXEC || (t->demand_milli && !t->is_counted);
@@ -321,6 +327,7 @@ uint64_t launch_plan(struct policy *p, uint64_t polling_ns, struct policy_action
 	uint64_t load_milli = staying_load(p), pause_ns = UINT64_MAX, urgent_ns = UINT64_MAX;
 	const struct hot *host = p->plan.demand_milli || p->plan.tasks.count > p->plan.away ? likely_host(p, load_milli)
 											    : nullptr;
+	bool is_promising = false;
 
 	if (load_milli < p->self.cpus_milli + (uint64_t)COMPUTES_MILLI || load_milli < 1000 + COMPUTES_MILLI)
 		p->plan.crowded_ns = 0;
@@ -351,11 +358,13 @@ uint64_t launch_plan(struct policy *p, uint64_t polling_ns, struct policy_action
 			own_ns = pause_for_speed(p, t, j);
 		}
 		t->is_to_be_polled |= own_ns != UINT64_MAX;
+		is_promising |= own_ns != UINT64_MAX && polling_may_pay(p, j);
 		pause_ns = MIN(pause_ns, own_ns);
 	}
 	p->plan.about_to_leave = count_departures(p, host);
 	if (pause_ns == UINT64_MAX)
 		return 0;
-	pause_ns = MAX(pause_ns, MIN(polling_ns, 1000 * MS) * (100'000 / POLLING_PERCENT) / p->self.cpus_milli);
+	pause_ns = MAX(pause_ns, MIN(polling_ns, 1000 * MS) * (100'000 / POLLING_PERCENT) *
+				     (is_promising ? 1 : FRUITLESS_FACTOR) / p->self.cpus_milli);
 	return MAX(MIN(pause_ns, MAX(urgent_ns, 4 * polling_ns)), POLL_LEAST_NS);
 }

@@ -260,18 +260,21 @@ static void arrive(struct policy *p, struct task *t, const struct policy_task *e
 	plan_soon(p);
 }
 
-static uint32_t calls_of(const struct policy *p, const struct task *t)
+/* Home's other work for a second of the task's CPU time counts as so many calls as take as long. */
+static uint32_t calls_of(const struct policy *p, const struct task *t, uint64_t other_us)
 {
 	uint64_t lost_trips = task_age_us(t) < t->hold_us ? t->loss_milli * 1000ULL / MAX(p->par.call_us, 1) : 0;
 
-	return (uint32_t)MIN(MIN(MAX(t->trips, lost_trips), UINT32_MAX) * t->last.cpu_milli / 1000, UINT32_MAX);
+	return (uint32_t)MIN(MIN(MAX(t->trips + other_us / MAX(p->par.call_us, 1), lost_trips), UINT32_MAX) *
+				 t->last.cpu_milli / 1000,
+			     UINT32_MAX);
 }
 
 uint32_t policy_task_calls(const struct policy *p, int64_t pid)
 {
 	const struct task *t = task_find(p, pid);
 
-	return t ? calls_of(p, t) : 0;
+	return t ? calls_of(p, t, 0) : 0;
 }
 
 static void tell_balancer(struct policy *p, const struct task *t)
@@ -289,7 +292,7 @@ static void tell_balancer(struct policy *p, const struct task *t)
 				   .cpu_age_us = MAX(t->last.cpu_us, task_remaining_us(p, t)),
 				   .rss = t->last.rss,
 				   .arrived_ns = t->arrived_ns,
-				   .calls = calls_of(p, t)};
+				   .calls = calls_of(p, t, carry_price_us(p, MIN(t->stream_bytes, BYTES_MAX)) / 2)};
 
 	e.flags |= (streams ? POLICY_PROC_STREAMS : 0) | (is_busy ? POLICY_PROC_BUSY : 0);
 	if (proc_update(p, &e) == 0 && streams)

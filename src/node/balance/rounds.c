@@ -2,6 +2,7 @@
 /* See rounds.h. Must not: poll a process that the planner has not named, except to see whether a job has ended. */
 #include "rounds.h"
 
+#include <sys/param.h>
 #include "node/cluster/peers.h"
 #include "node/core/node.h"
 #include "node/process/processes.h"
@@ -27,9 +28,11 @@ void rounds_plan(struct node *n, uint64_t polling_ns)
 	(void)policy_event(n, &ev, nullptr);
 }
 
+/* The planner hears what the polls have cost, together with its own last round. */
 static void on_round(void *arg)
 {
-	uint64_t round_ns = clock_mono_ns(), before_ns = clock_cpu_ns();
+	static uint64_t planning_ns;
+	uint64_t round_ns = clock_mono_ns(), before_ns = clock_cpu_ns(), polling_ns;
 	struct node *n = arg;
 	bool count_calls;
 	int64_t pid;
@@ -41,10 +44,12 @@ static void on_round(void *arg)
 		if (t)
 			measure_poll(t, count_calls, round_ns);
 	}
-	before_ns = clock_cpu_ns() - before_ns;
+	polling_ns = clock_cpu_ns() - before_ns;
 	if (start_queue_has_jobs(n))
 		measure_ends(n);
-	rounds_plan(n, before_ns);
+	before_ns = clock_cpu_ns();
+	rounds_plan(n, polling_ns + MIN(planning_ns, 2 * polling_ns));
+	planning_ns = clock_cpu_ns() - before_ns;
 }
 
 /* Without memory for a timer, the round of each second remains. */
