@@ -16,9 +16,11 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/threads.h"
 #include "wire/reasons.h"
 
 #define POLL_NS (100 * NSEC_PER_MSEC)
@@ -144,6 +146,19 @@ static void hold_threads(struct shepherd *s)
 	p->runs_until_ns = clock_mono_ns() + ns;
 }
 
+/* The first thread that is released may take a fatal signal, and the others can then no longer be detached. They
+ * remain our zombies, and keep the process from ending. */
+static void reap_released(struct shepherd *s)
+{
+	_cleanup_free_ pid_t *tids = nullptr;
+	struct proc_stat st;
+	ssize_t n = proc_read_stat(s->pid, &st) == 0 && st.state == 'Z' ? thread_list(s->pid, &tids) : 0;
+
+	for (ssize_t i = 0; i < n; i++)
+		if (tids[i] != s->pid && !threads_find(s, tids[i]))
+			(void)waitid(P_PID, (id_t)tids[i], &(siginfo_t){}, WEXITED | WNOHANG | __WALL);
+}
+
 static bool has_ended(const struct shepherd *s)
 {
 	struct proc_stat st;
@@ -182,6 +197,7 @@ bool pause_step(struct shepherd *s)
 		pause_release(s);
 	if (!p->holds && !linger_step(s))
 		threads_clear(s);
+	reap_released(s);
 	if (has_ended(s))
 		shepherd_end(s, HELPER_END_HOME, REASON_NO_SUCH_PROCESS, "process %d has ended at home", s->pid);
 	if (p->ordered && clock_mono_ns() >= p->runs_until_ns)
