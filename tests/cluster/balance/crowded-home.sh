@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 #
 # A guest's calls wait for their turn at a crowded home's CPU. That is no reason to send it there.
+# check: alone
 set -u
 # shellcheck source=tests/lib/lib.sh
 . "$(dirname "$0")/../../lib/lib.sh" crowded-home.sh
