@@ -88,7 +88,7 @@ static void send_stand_in(struct policy *p, const struct task *t, struct policy_
 static bool may_come_home(const struct policy *p, const struct task *t)
 {
 	return t->host != NONE && t->stay.is_chosen && !t->last.treat && task_is_free(p, t) &&
-	       admit_room(p, true) >= (int64_t)t->last.rss && !memory_missing(p, t->last.rss);
+	       task_fits_at_home(p, t) && !memory_missing(p, t->last.rss);
 }
 
 /* The stand-in goes first, so nothing changes if it cannot. One exchange is under way at a time. */

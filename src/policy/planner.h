@@ -232,6 +232,7 @@ bool task_is_free(const struct policy *p, const struct task *t); /* Nothing forb
 uint64_t task_age_us(const struct task *t); /* CPU time of its present program */
 uint64_t task_remaining_us(const struct policy *p, const struct task *t);
 struct policy_io io_since(const struct policy_io *before, const struct policy_io *now);
+bool task_fits_at_home(const struct policy *p, const struct task *t); /* with the size that it is expected to reach */
 uint64_t task_return_bytes(const struct policy *p, const struct task *t); /* that are reserved for it at home */
 int task_update(struct policy *p, const struct policy_task *e);
 bool task_gone(struct policy *p, const struct policy_id *id); /* false: it is not known */

@@ -49,6 +49,16 @@ void stay_begin(struct policy *p, struct task *t)
 				.best_gain_us = -price_us};
 }
 
+/* On a crowded home, most of a guest's lost time is a wait for a processor, of which its helper gets only its share. */
+static uint64_t home_work_us(const struct policy *p, uint64_t wall_us, uint64_t calls_us, uint64_t lost_us,
+			     uint64_t bytes)
+{
+	uint64_t crowd_milli = MAX(launch_load(p) * 1000 / p->self.cpus_milli, 1000);
+	uint64_t share_us = wall_us * 1000 / MAX((launch_load(p) + 1000) * 1000 / p->self.cpus_milli, 1000);
+
+	return MIN(MAX(calls_us, lost_us * 1000 / crowd_milli) + carry_price_us(p, bytes) / 2, share_us);
+}
+
 /* A task that only waits for work shows nothing of what that work will cost, so such a period is not held against it.
  */
 static void judge_period(struct policy *p, struct task *t)
@@ -61,8 +71,7 @@ static void judge_period(struct policy *p, struct task *t)
 	uint64_t calls_us = (now.calls - MIN(was->calls, now.calls)) * call_price_us(p, host);
 	uint64_t lost_us = MAX(calls_us, now.lost_us - MIN(was->lost_us, now.lost_us));
 	bool only_waits = (cpu_us + lost_us) * 100 < wall_us * p->par.idle_percent;
-	uint64_t share_us = wall_us * 1000 / MAX((launch_load(p) + 1000) * 1000 / p->self.cpus_milli, 1000);
-	uint64_t work_us = MIN(lost_us + carry_price_us(p, bytes) / 2, share_us); /* The rest was a wait for home. */
+	uint64_t work_us = home_work_us(p, wall_us, calls_us, lost_us, bytes);
 	uint64_t idle_us = MIN((now.idle_us - was->idle_us) / MAX(p->plan.away, 1), cpu_us + lost_us);
 	int64_t useful_us = (int64_t)(host ? cpu_us * (host->speed * 1000ULL / p->self.speed) / 1000 : cpu_us);
 	uint64_t stream_bytes = bytes / MAX(cpu_us / 1000, 1) * 1000;
@@ -245,7 +254,7 @@ void stays_plan(struct policy *p, struct policy_actions *ret)
 	FOR_EACH_TASK (p, t) {
 		if (t->order == POLICY_UNDO)
 			return;
-		if (!t->last.host[0] || !undoing_pays(p, t) || admit_room(p, true) < (int64_t)t->last.rss)
+		if (!t->last.host[0] || !undoing_pays(p, t) || !task_fits_at_home(p, t))
 			continue;
 		if (!worst || t->stay.last_gain_us < worst->stay.last_gain_us)
 			worst = t;

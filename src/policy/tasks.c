@@ -52,6 +52,11 @@ uint64_t task_age_us(const struct task *t)
 	return t->last.cpu_us - t->program_us;
 }
 
+bool task_fits_at_home(const struct policy *p, const struct task *t)
+{
+	return admit_room(p, true) >= (int64_t)MAX(t->last.rss, policy_task_bytes(p, t->last.pid));
+}
+
 uint64_t task_return_bytes(const struct policy *p, const struct task *t)
 {
 	return p->now < t->return_until_ns ? t->return_bytes - MIN(t->return_bytes, t->last.deputy_bytes) : 0;
