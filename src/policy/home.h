@@ -16,6 +16,8 @@
 /* Runs of a program are recognised by hashes, of which the first is the most specific. 0 matches nothing. */
 constexpr unsigned POLICY_KEYS = 3;
 
+constexpr uint64_t POLICY_KEEPER_LEAST = 8 << 20; /* A keeper of spilled pages grows by no fewer bytes. */
+
 /* What a process at home has read and written, from which the cost of its calls on a host is estimated. */
 struct policy_io {
 	uint64_t reads, writes; /* calls */
@@ -37,8 +39,7 @@ enum policy_task_flag {
 	POLICY_TASK_SPILLS = 1 << 9, /* The task may spill, which only a guest can. */
 	POLICY_TASK_LEAVING = 1 << 10, /* A move of the task is under way. */
 	POLICY_TASK_PAUSED = 1 << 11, /* This planner or an earlier one has paused the task. */
-	POLICY_TASK_UNWANTED =
-	    1 << 12, /* The adopted task runs another program now, or its user has turned `auto` off. */
+	POLICY_TASK_UNWANTED = 1 << 12, /* `godwit auto` no longer applies to the task's program or user. */
 	POLICY_TASK_SHARES = 1 << 13, /* The task works in shared memory that it may write. */
 };
 

@@ -12,7 +12,7 @@
 #include "internal.h"
 
 constexpr unsigned POLLING_PERCENT = 2;
-constexpr unsigned FRUITLESS_FACTOR = 4; /* Polling gets so many times less for jobs that have gained nothing by it. */
+constexpr unsigned NO_GAIN_FACTOR = 4; /* The budget for polling is divided by this while no job has gained. */
 constexpr uint64_t POLL_LEAST_NS = 2 * MS;
 constexpr uint64_t PARENT_NS = 500 * MS; /* A wrapper gets this long to execute the program that its user means. */
 constexpr uint64_t NAMED_NS = 2000 * MS; /* After this time a task goes to its named node as it is. */
@@ -365,6 +365,6 @@ uint64_t launch_plan(struct policy *p, uint64_t polling_ns, struct policy_action
 	if (pause_ns == UINT64_MAX)
 		return 0;
 	pause_ns = MAX(pause_ns, MIN(polling_ns, 1000 * MS) * (100'000 / POLLING_PERCENT) *
-				     (is_promising ? 1 : FRUITLESS_FACTOR) / p->self.cpus_milli);
+				     (is_promising ? 1 : NO_GAIN_FACTOR) / p->self.cpus_milli);
 	return MAX(MIN(pause_ns, MAX(urgent_ns, 4 * polling_ns)), POLL_LEAST_NS);
 }

@@ -29,13 +29,21 @@ int recalls_note_group(struct policy *p, const struct policy_group *g, struct po
 	return 0;
 }
 
-static bool is_to_be_let_go(const struct policy *p, struct task *t)
+static void track_activity(const struct policy *p, struct task *t)
 {
-	if (!t->busy_ns || t->last.cpu_us >= t->busy_us + RESTS_US) {
+	if (!(t->last.flags & POLICY_TASK_ADOPTED)) {
+		t->busy_ns = 0;
+	} else if (!t->busy_ns || t->last.cpu_us >= t->busy_us + RESTS_US) {
 		t->busy_ns = p->now;
 		t->busy_us = t->last.cpu_us;
 	}
-	return p->now > t->busy_ns + RESTS_NS || t->last.flags & POLICY_TASK_UNWANTED;
+}
+
+static bool is_to_be_let_go(const struct policy *p, const struct task *t)
+{
+	bool rests = p->now > t->busy_ns + RESTS_NS;
+
+	return t->last.flags & POLICY_TASK_ADOPTED && (rests || t->last.flags & POLICY_TASK_UNWANTED);
 }
 
 void recalls_plan(struct policy *p, struct policy_actions *ret)
@@ -44,9 +52,8 @@ void recalls_plan(struct policy *p, struct policy_actions *ret)
 		bool is_moving = t->order || t->last.flags & POLICY_TASK_LEAVING;
 		struct policy_action *a;
 
-		if (!(t->last.flags & POLICY_TASK_ADOPTED))
-			t->busy_ns = 0;
-		if (!(t->last.flags & POLICY_TASK_ADOPTED) || !is_to_be_let_go(p, t) || is_moving)
+		track_activity(p, t);
+		if (!is_to_be_let_go(p, t) || is_moving)
 			continue;
 		if (task_is_home(t) && (a = action_add(ret, POLICY_DO_RELEASE))) {
 			a->job.pid = t->last.pid;

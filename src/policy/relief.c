@@ -11,8 +11,7 @@
 #include "internal.h"
 
 constexpr unsigned LARGE_PERCENT = 5; /* of home's memory; a smaller task relieves nothing */
-constexpr uint64_t KEEPER_PART = 3; /* A keeper of spilled pages grows by this part of its host's room at a time, */
-constexpr uint64_t KEEPER_LEAST = 8 * MIB; /* and by no less than this. */
+constexpr uint64_t KEEPER_PART = 3; /* A keeper of spilled pages grows by this part of its host's room at a time. */
 constexpr uint64_t AWAITED_NS = 3000 * MS; /* A task that waits for room asks more often than this. */
 constexpr uint64_t RETURN_NS = 90'000 * MS; /* A reservation for a return lasts so long beside the transfer, */
 constexpr uint64_t SLOWEST_BYTES_PER_MS = 10'000; /* at this speed. */
@@ -186,7 +185,7 @@ static bool thaw(struct policy *p, struct task *t, const struct crowd *c, struct
 
 uint64_t policy_spill_host(const struct policy *p, const char *but, char ret[POLICY_NAME_MAX + 1])
 {
-	uint32_t slot = ledger_roomiest(p, KEEPER_PART * KEEPER_LEAST, 0, node_find(p, but));
+	uint32_t slot = ledger_roomiest(p, KEEPER_PART * POLICY_KEEPER_LEAST, 0, node_find(p, but));
 
 	ret[0] = '\0';
 	if (slot == NONE)
@@ -203,7 +202,7 @@ uint64_t policy_keeper_share(const struct policy *p, uint64_t stored, uint64_t p
 	uint64_t room = policy_spill_host(p, but, ret);
 
 	placed += (uint64_t)MAX(ledger_room_for_return(p, 0) - reserve, 0);
-	return placed + KEEPER_LEAST > stored ? 0 : MIN(stored - placed, room / KEEPER_PART);
+	return placed + POLICY_KEEPER_LEAST > stored ? 0 : MIN(stored - placed, room / KEEPER_PART);
 }
 
 /* Only a guest can spill, so such a task leaves while a host still has room for it. */

@@ -269,10 +269,10 @@ static void arrive(struct policy *p, struct task *t, const struct policy_task *e
 static uint32_t calls_of(const struct policy *p, const struct task *t, uint64_t other_us)
 {
 	uint64_t lost_trips = task_age_us(t) < t->hold_us ? t->loss_milli * 1000ULL / MAX(p->par.call_us, 1) : 0;
+	uint64_t expected_trips = t->trips + other_us / MAX(p->par.call_us, 1);
+	uint64_t trips = MIN(MAX(expected_trips, lost_trips), UINT32_MAX);
 
-	return (uint32_t)MIN(MIN(MAX(t->trips + other_us / MAX(p->par.call_us, 1), lost_trips), UINT32_MAX) *
-				 t->last.cpu_milli / 1000,
-			     UINT32_MAX);
+	return (uint32_t)MIN(trips * t->last.cpu_milli / 1000, UINT32_MAX);
 }
 
 uint32_t policy_task_calls(const struct policy *p, int64_t pid)
@@ -287,8 +287,8 @@ static void tell_balancer(struct policy *p, const struct task *t)
 	static const uint32_t flag_of[POLICY_WHY__MAX] = {[POLICY_WHY_STARTING] = POLICY_PROC_STARTING,
 							  [POLICY_WHY_LOST] = POLICY_PROC_LOST,
 							  [POLICY_WHY_REGRET] = POLICY_PROC_REGRET};
-	bool streams = policy_streams(&p->par, t->stream_bytes),
-	     is_busy = t->order || t->is_paused || p->now < t->not_before_ns;
+	bool streams = policy_streams(&p->par, t->stream_bytes);
+	bool is_busy = t->order || t->is_paused || p->now < t->not_before_ns;
 	struct policy_process e = {.id = {.pid = t->last.pid, .start_time = t->last.start_time},
 				   .flags = POLICY_PROC_FAMILY | t->last.treat | flag_of[stays_check(p, t)],
 				   .confined = t->last.confined,

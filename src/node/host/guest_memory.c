@@ -50,6 +50,11 @@
 #define FREE_NS (200 * NSEC_PER_MSEC) /* until a process that ends has freed its first pages, on a busy node */
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* a guest that has not gone by then is asked once more */
 
+static bool has_arrived(const struct helper *h)
+{
+	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
+}
+
 static const char *group_file(const struct guest_memory *r, const char *v1, const char *v2, char *buf, size_t cap)
 {
 	(void)snprintf(buf, cap, "%s/%s", r->dir, r->v2 ? v2 : v1);
@@ -158,7 +163,7 @@ static uint64_t read_used(const struct node *n)
 		return sample_without_cache(n->room->dir, !n->room->v2, strtoull(text, NULL, 10));
 	}
 	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
+		if (has_arrived(h))
 			used += guest_memory(h);
 	return used;
 }
@@ -172,7 +177,7 @@ static uint64_t left_after_arrivals(const struct node *n, uint64_t within_ns)
 	for (h = n->helpers; h; h = h->next) {
 		uint64_t has, comes;
 
-		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns || now - h->arrived_ns > within_ns)
+		if (!has_arrived(h) || now - h->arrived_ns > within_ns)
 			continue;
 		has = guest_memory(h);
 		comes = h->rss > has ? h->rss - has : 0;
@@ -193,7 +198,7 @@ static uint64_t leave_ms(const struct node *n)
 	uint64_t most = 0;
 
 	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && h->rss > most)
+		if (has_arrived(h) && h->rss > most)
 			most = h->rss;
 	return LEAVE_NS / NSEC_PER_MSEC + most * 1000 / LEAVE_RATE;
 }
@@ -296,11 +301,6 @@ static void raise_bound(struct node *n, uint64_t now)
 	r->raised_ns = now;
 }
 
-static bool has_arrived(const struct helper *h)
-{
-	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
-}
-
 /* The table is static, because there may be no memory to allocate. Pages that follow a guest from home are no growth.
  */
 static void evict(struct node *n, const struct policy_host *host)
@@ -349,8 +349,8 @@ static void check_memory(void *arg)
 	note_growth(n);
 	host = host_of(n);
 	mark = policy_host_mark(&host);
-	mem_free = host.free = left_after_arrivals(n,
-						   ARRIVAL_NS); /* its pages do not wait while another guest leaves */
+	/* An arriving guest's pages do not wait while another guest leaves. */
+	mem_free = host.free = left_after_arrivals(n, ARRIVAL_NS);
 	host.is_at_bound = at_bound(n);
 	if (mem_free < mark || host.is_at_bound)
 		evict(n, &host);
@@ -422,7 +422,7 @@ void guest_memory_give_budget(struct helper *h)
 static void note_sizes(struct node *n)
 {
 	for (struct helper *h = n->helpers; h; h = h->next) {
-		uint64_t has = h->greeted && h->kind == HELPER_AGENT && h->arrived_ns ? guest_memory(h) : 0;
+		uint64_t has = has_arrived(h) ? guest_memory(h) : 0;
 
 		has = MAX(has, h->rss);
 		h->had = !h->arrived_ns ? 0 : h->had && has > h->had ? h->had + (has - h->had) / 8 : has;

@@ -18,7 +18,6 @@
 #include "node/process/processes.h"
 
 #define STEP_NS (2 * NSEC_PER_SEC) /* between two shares of a keeper */
-#define NEARLY_BYTES (8ULL << 20) /* A keeper that lacks less has its share. */
 #define AFTER_END_NS (5 * NSEC_PER_SEC) /* in which gossip tells why a node wanted to be rid of one */
 #define BLOCK_BYTES 65536.0
 
@@ -89,7 +88,7 @@ static void spread_store(struct tracked *t)
 	for (const struct wire_keeper_state *state = s->keepers; state < s->keepers + s->keepers_n; state++) {
 		const struct tracked *k = look_after(t, state);
 
-		settled &= k && (state->bytes + NEARLY_BYTES > state->most);
+		settled &= k && (state->bytes + POLICY_KEEPER_LEAST > state->most);
 		there = k && !strcmp(k->host, to) ? state : there;
 	}
 	if (!settled)
