@@ -58,7 +58,7 @@ AGAIN_MOST = 5       # that many failures have another reason than bad luck
 SKIP = 77
 FULL = {'GODWIT_FULL': '1'}
 LINTS_THAT_WAIT = {'driver'}  # the others only compute, and need no processor to be free
-LONG = {'lint/driver', 'lint/cppcheck', 'lint/shell', 'lint/headers', 'unit/sim-run'}  # they begin before their like
+LONG = {'lint/driver', 'lint/shell', 'lint/headers', 'unit/sim-run'}  # they begin before their like
 # In their long form these take many minutes, much of it by the clock, and begin before all others.
 LONGEST = {'apps/torture', 'cluster/move/mover', 'cluster/move/frozen', 'cluster/balance/ushering', 'cluster/node/events'}
 PR_SET_CHILD_SUBREAPER = 36

@@ -18,14 +18,7 @@ cli_sources = files(
 )
 m_dep = cc.find_library('m', required : false)
 curses_dep = dependency('ncursesw', static : get_option('b_sanitize') == 'none')
-web_page = []
-foreach kind : ['html', 'css', 'js']
-  web_page += custom_target('web_' + kind + '.c', input : ['../node/embed.py', '../web/page.' + kind], output : 'web_' + kind + '.c',
-    capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'web_' + kind])
-endforeach
-variables = custom_target('variables_built_in.c', input : ['../node/embed.py', '../../docs/variables.conf'], output : 'variables_built_in.c',
-  capture : true, command : [python, '@INPUT0@', '@INPUT1@', 'variables_built_in'])
-cli_lib = static_library('cli', web_page, variables, cli_sources,
+cli_lib = static_library('cli', cli_sources,
   include_directories : src_inc, dependencies : [base_dep, http_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 cli_dep = declare_dependency(link_with : cli_lib, include_directories : src_inc, dependencies : [base_dep, http_dep, exec_dep, cli_jansson_dep, curses_dep, m_dep, sim_dep, sandbox_dep])
 # Linked statically it starts in two thirds of the time: much of what `godwit exec` takes, docs/measurements.md.

@@ -1,5 +1,5 @@
 node_sources = files(
-  'api/methods.c', 'api/methods_cluster.c', 'api/methods_day.c', 'api/methods_exec.c', 'api/methods_history.c', 'api/methods_membership.c',
+  'api/interface.c', 'api/methods.c', 'api/methods_cluster.c', 'api/methods_day.c', 'api/methods_exec.c', 'api/methods_history.c', 'api/methods_membership.c',
     'api/methods_move.c', 'api/methods_process.c', 'api/process_list.c', 'api/processors.c', 'api/writes_lost.c',
   'balance/orders.c', 'balance/policy.c', 'balance/programs.c', 'balance/record.c', 'balance/reservations.c', 'balance/rounds.c',
     'balance/speed.c', 'balance/start_queue.c',
@@ -17,10 +17,8 @@ node_sources = files(
   'report/day.c', 'report/doctor.c', 'report/doctor_probes.c', 'report/explain.c', 'report/finding.c', 'report/history.c', 'report/hook.c',
     'report/lifecycle.c', 'report/metrics.c', 'report/metrics_server.c', 'report/overview.c', 'report/summary.c', 'report/trial.c',
 )
-interface_c = custom_target('interface.c', input : ['embed.py', 'api/org.godwit.varlink'], output : 'interface.c', capture : true,
-  command : [python, '@INPUT0@', '@INPUT1@', 'interface_text'])
 node_deps = [base_dep, privilege_dep, wire_dep, link_dep, syscalls_dep, policy_dep, jansson_dep, inih_dep]
-node_lib = static_library('node', interface_c, node_sources,
+node_lib = static_library('node', node_sources,
   dependencies : node_deps, include_directories : src_inc)
 node_dep = declare_dependency(link_with : node_lib, dependencies : node_deps, include_directories : src_inc)
 programs += {'godwitd': {'sources': files('main.c'), 'deps': [node_dep]}}

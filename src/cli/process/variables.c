@@ -13,7 +13,9 @@
 #define NAME_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define CPUS "{cpus}"
 
-extern const char variables_built_in[];
+static const char variables_built_in[] = {
+#embed "../../../docs/variables.conf" suffix(, 0)
+};
 
 struct variables_row {
 	enum variables_kind kind;

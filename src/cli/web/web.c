@@ -29,7 +29,15 @@
 #define ASK_SECONDS 5
 #define TRACE_SECONDS 600
 
-extern const char web_html[], web_css[], web_js[];
+static const unsigned char web_html[] = {
+#embed "../../web/page.html" suffix(, 0)
+};
+static const unsigned char web_css[] = {
+#embed "../../web/page.css" suffix(, 0)
+};
+static const unsigned char web_js[] = {
+#embed "../../web/page.js" suffix(, 0)
+};
 
 struct web {
 	struct web_secrets secrets;

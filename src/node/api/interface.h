@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The text of org.godwit.varlink, made a C string by the build. */
+/* The text of org.godwit.varlink, as a C string. */
 #ifndef GODWIT_NODE_INTERFACE_H
 #define GODWIT_NODE_INTERFACE_H
 
