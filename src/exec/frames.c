@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See frames.h. */
+#include "base/hash.h"
 #include "frames.h"
 
 #include <errno.h>
@@ -131,9 +132,7 @@ int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body
 
 static uint64_t hash_text(uint64_t hash, const char *text)
 {
-	for (; text && *text; text++)
-		hash = (hash ^ (uint8_t)*text) * 0x100000001b3ULL; /* FNV-1a */
-	return hash;
+	return hash_add_text(hash, text ?: "");
 }
 
 static void broker_prefix(char *ret, size_t cap)
@@ -179,7 +178,7 @@ static socklen_t broker_address(struct sockaddr_un *sa, const char *control, uns
 {
 	_cleanup_free_ char *groups = number < BROKER_SHARED ? cgroup_read(0) : NULL;
 	char prefix[64];
-	uint64_t hash = hash_bounds(hash_text(hash_text(0xcbf29ce484222325ULL, control), groups));
+	uint64_t hash = hash_bounds(hash_text(hash_text(HASH_START, control), groups));
 	int n;
 
 	*sa = (struct sockaddr_un){.sun_family = AF_UNIX};

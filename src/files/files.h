@@ -6,6 +6,7 @@
 #define GODWIT_FILES_FILES_H
 
 #include <string.h>
+#include "base/hash.h"
 #include "../base/clock.h"
 
 /* path: from the root, its last part is not followed; where a file is open, `file` counts instead. An answer to what
@@ -108,13 +109,9 @@ static inline bool files_is_system_path(const char *path)
 	return false;
 }
 
-static inline uint64_t files_hash(uint64_t seed, const char *text) /* FNV-1a */
+static inline uint64_t files_hash(uint64_t seed, const char *text)
 {
-	uint64_t h = 0xcbf29ce484222325ULL ^ seed;
-
-	for (; *text; text++)
-		h = (h ^ (uint8_t)*text) * 0x100000001b3ULL;
-	return h;
+	return hash_add_text(HASH_START ^ seed, text);
 }
 
 /* The inode number that a file of a node has in /mfs. The roots of all nodes share a device number, and so do all

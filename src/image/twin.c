@@ -9,6 +9,7 @@
  * The table is a file of rows. A row that two helpers have written at once fails its check, and is worked out anew. A
  * lock only keeps the helpers of a burst from all reading the same file.
  */
+#include "base/hash.h"
 #include "twin.h"
 
 #include <errno.h>
@@ -49,10 +50,8 @@ struct row {
 
 static uint64_t mix(const void *bytes, size_t n)
 {
-	uint64_t h = 0xcbf29ce484222325ULL;
+	uint64_t h = hash_add_bytes(HASH_START, bytes, n);
 
-	for (const uint8_t *p = bytes; n; n--, p++)
-		h = (h ^ *p) * 0x100000001b3ULL; /* FNV-1a */
 	return h ^ h >> 32;
 }
 

@@ -14,6 +14,7 @@
  */
 #include <errno.h>
 #include <string.h>
+#include "base/hash.h"
 #include "record.h"
 
 static const uint8_t magic[8] = {'g', 'o', 'd', 'w', 'i', 't', 'R', '\n'};
@@ -535,19 +536,14 @@ static void over_record(struct tape *t, struct policy_record *r)
 
 uint64_t policy_record_window(const struct policy_node *const *window, unsigned n)
 {
-	uint64_t h = 0xcbf29ce484222325ULL, v[3];
-	unsigned i, k;
+	uint64_t h = HASH_START;
 
-	for (i = 0; i < n; i++) {
-		const char *s = window[i]->name;
-
-		for (k = 0; k < POLICY_NAME_MAX && s[k]; k++)
-			h = (h ^ (uint8_t)s[k]) * 0x100000001b3ULL;
-		v[0] = window[i]->incarnation;
-		v[1] = window[i]->seq;
-		v[2] = window[i]->age_us;
-		for (k = 0; k < 3; k++)
-			h = (h ^ v[k]) * 0x100000001b3ULL;
+	for (unsigned i = 0; i < n; i++) {
+		for (const char *s = window[i]->name; s < window[i]->name + POLICY_NAME_MAX && *s; s++)
+			h = hash_add(h, (uint8_t)*s);
+		h = hash_add(h, window[i]->incarnation);
+		h = hash_add(h, window[i]->seq);
+		h = hash_add(h, window[i]->age_us);
 	}
 	return h;
 }

@@ -4,6 +4,7 @@
  * Promise: no allocation; the same seed gives the same luck. Must not: be used as cryptography.
  */
 #include <string.h>
+#include "base/hash.h"
 #include "internal.h"
 
 void table_init(struct table *t, uint32_t *bucket, uint32_t n_buckets, uint32_t *next, uint32_t max)
@@ -55,11 +56,8 @@ uint64_t hash_number(uint64_t seed, uint64_t n)
 /* Never 0, which means "no name". The seed keeps a neighbour from choosing names that fall together. */
 uint64_t hash_string(uint64_t seed, const char *s)
 {
-	uint64_t h = seed;
+	uint64_t h = mix(hash_add_text(seed, s) ^ (seed >> 7));
 
-	for (; *s; s++)
-		h = (h ^ (uint8_t)*s) * 0x100000001b3ULL;
-	h = mix(h ^ (seed >> 7));
 	return h ? h : 1;
 }
 

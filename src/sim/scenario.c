@@ -9,6 +9,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/size.h"
 #include "base/text.h"
 #include "internal.h"
 
@@ -52,27 +53,17 @@ static const struct word {
 
 static int parse_number(const char *text, size_t n, double *ret)
 {
-	static const char units[] = "KMGT";
-	char copy[40], *end;
-	const char *unit;
-	double v;
+	char copy[40];
+	long double v;
 
 	if (!n || n >= sizeof(copy) || !isdigit((unsigned char)*text))
 		return -EINVAL;
 	memcpy(copy, text, n);
 	copy[n] = '\0';
-	if (copy[strspn(copy, "0123456789.eE+-KMGT")])
-		return -EINVAL; /* no hexadecimal, "inf" or "nan" */
-	v = strtod(copy, &end);
-	if (*end) {
-		unit = strchr(units, *end);
-		if (!unit || end[1])
-			return -EINVAL;
-		v = ldexp(v, 10 * (int)(unit - units + 1));
-	}
-	if (!isfinite(v))
+	/* The value may be a time, so a small "m" must not pass for a mebibyte. */
+	if (copy[strspn(copy, "0123456789.eE+-KMGT")] || size_parse(copy, &v) < 0)
 		return -EINVAL;
-	*ret = v;
+	*ret = (double)v;
 	return 0;
 }
 

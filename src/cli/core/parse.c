@@ -8,6 +8,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/size.h"
 #include "cli.h"
 
 #define WORD_MAX 32
@@ -359,22 +360,11 @@ int cli_number(const char *word, const char *what, double min, double max, doubl
 
 int cli_size(const char *word, uint64_t *ret, struct err *e)
 {
-	static const char units[] = "KMGT";
-	double v, factor = 1;
-	const char *unit;
-	char *end;
+	long double v;
 
-	errno = 0;
-	v = strtod(word, &end);
-	if (end != word && *end && (unit = strchr(units, *end >= 'a' ? *end - 'a' + 'A' : *end))) {
-		factor = (double)(1ULL << (10 * (unit - units + 1)));
-		end++;
-		if (strcmp(end, "iB") == 0 || strcmp(end, "B") == 0)
-			end += strlen(end);
-	}
-	if (errno || end == word || *end || !isfinite(v) || v < 0 || v * factor > 1e15)
+	if (size_parse(word, &v) < 0 || v > 1e15L)
 		return err_set(e, -EINVAL, "\"%.60s\" is no size; write for instance 512M or 2G", word);
-	*ret = (uint64_t)(v * factor);
+	*ret = (uint64_t)v;
 	return 0;
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include "base/env.h"
 #include "base/log.h"
+#include "base/size.h"
 #include "config.h"
 #include "node.h"
 
@@ -46,20 +47,12 @@ static const char *read_number(const char *text, long double *ret)
 
 int config_parse_bytes(const char *text, uint64_t bare_least, uint64_t *ret)
 {
-	static const char units[] = "KMGT";
 	long double v;
-	const char *rest = read_number(text, &v),
-		   *unit = rest && *rest ? strchr(units, toupper((unsigned char)*rest)) : NULL;
+	const char *unit = read_number(text, &v);
 
-	if (!rest)
+	if (!unit || (*unit && !isalpha((unsigned char)*unit)) || size_parse(text, &v) < 0)
 		return -EINVAL;
-	if (unit) {
-		v *= (long double)(1ULL << 10 * (unit - units + 1));
-		rest += !strcasecmp(rest + 1, "i") || !strcasecmp(rest + 1, "iB") ? 2 : 1;
-	}
-	if ((*rest && strcasecmp(rest, "B") != 0) || v > (long double)UINT64_MAX)
-		return -EINVAL;
-	if (!unit && !*rest && v > 0 && v < (long double)bare_least)
+	if (!*unit && v > 0 && v < (long double)bare_least)
 		return -ERANGE;
 	*ret = (uint64_t)v;
 	return 0;

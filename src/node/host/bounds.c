@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/say.h"
 #include "evict.h"
@@ -48,19 +49,10 @@ static uint64_t bound_of(const struct node *n, enum scope scope, enum resource w
 	return bounds[scope][what];
 }
 
-static uint64_t user_key(const char *name) /* FNV-1a */
-{
-	uint64_t h = 0xcbf29ce484222325ULL;
-
-	while (*name)
-		h = (h ^ (uint8_t)*name++) * 0x100000001b3ULL;
-	return h;
-}
-
 /* Each guest that arrives gets a user id of its own here, which its children inherit. */
 static struct use use_of(struct helper *h)
 {
-	struct use u = {h, {(uint64_t)h->os_pid, user_key(h->user)}, {h->rss, 1}};
+	struct use u = {h, {(uint64_t)h->os_pid, hash_add_text(HASH_START, h->user)}, {h->rss, 1}};
 	struct proc_stat st;
 	pid_t pid = guest_memory_find(h, &st);
 	uid_t uids[4];
@@ -113,7 +105,7 @@ int bounds_admit(struct node *n, const char *user, uint64_t bytes, struct err *e
 		for (enum resource what = 0; what < RESOURCES; what++) {
 			uint64_t most = bound_of(n, scope, what), then = what == MEMORY ? bytes : 1;
 
-			then += scope == USER ? sum_of(&all, USER, user_key(user), what) : 0;
+			then += scope == USER ? sum_of(&all, USER, hash_add_text(HASH_START, user), what) : 0;
 			if (most && then > most)
 				return err_reason(e, what == MEMORY ? REASON_NODE_FULL : REASON_NODE_BLOCKED, -EBUSY,
 						  "%s has [guests] %s = %s, and this would make %s", n->name,
@@ -194,7 +186,7 @@ static void tell_launcher(struct node *n, const struct buf *frame)
 static void tell_bound(struct helper *h)
 {
 	const struct wire_launch_bound m = {.pid = h->os_pid,
-					    .user = user_key(h->user),
+					    .user = hash_add_text(HASH_START, h->user),
 					    .user_milli = h->node->settings.guests_user_cpus,
 					    .job = wire_str(h->job.name),
 					    .job_milli = h->job.cpu_milli,

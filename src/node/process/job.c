@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include "base/cgroup.h"
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/threads.h"
 #include "node/core/config.h"
 #include "node/core/node.h"
@@ -25,18 +26,9 @@ static size_t common_prefix(const char *a, const char *b)
 	return n;
 }
 
-static uint64_t hash_path(const char *what)
-{
-	uint64_t h = 0xcbf29ce484222325; /* FNV-1a */
-
-	for (; *what; what++)
-		h = (h ^ (uint8_t)*what) * 0x100000001b3;
-	return h;
-}
-
 static void name_it(struct job *j, const char *what)
 {
-	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)hash_path(what));
+	(void)snprintf(j->name, sizeof(j->name), "%016llx", (unsigned long long)hash_add_text(HASH_START, what));
 }
 
 /* Calls fn for the group and those above it, up to the first that the daemon is in as well. */
@@ -72,7 +64,7 @@ static void read_memory_limit(struct job *j, const char *dir, bool v1)
 	if (left >= j->memory)
 		return;
 	j->memory = left;
-	j->memory_group = hash_path(dir);
+	j->memory_group = hash_add_text(HASH_START, dir);
 }
 
 void job_read(struct job *ret, const char *of, const char *own, const char *root)

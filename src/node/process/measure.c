@@ -13,6 +13,7 @@
 #include <sys/param.h>
 #include <time.h>
 #include "base/file.h"
+#include "base/hash.h"
 #include "base/threads.h"
 #include "node/balance/policy.h"
 #include "node/core/launcher.h"
@@ -35,15 +36,14 @@ constexpr uint64_t SMALL_BYTES = 8 << 20; /* Below this size, it does not matter
 
 static uint64_t hash_bytes(uint64_t h, const void *bytes, size_t n)
 {
-	for (const uint8_t *p = bytes; n; n--, p++)
-		h = (h ^ *p) * 0x100000001b3ULL; /* FNV-1a */
+	h = hash_add_bytes(h, bytes, n);
 	return h ? h : 1;
 }
 
 /* The kind keeps keys apart that are made of the same words. */
 static uint64_t key_of(char kind, uid_t uid, const char *text, size_t n)
 {
-	return hash_bytes(hash_bytes(hash_bytes(0xcbf29ce484222325ULL, &kind, 1), &uid, sizeof(uid)), text, n);
+	return hash_bytes(hash_bytes(hash_bytes(HASH_START, &kind, 1), &uid, sizeof(uid)), text, n);
 }
 
 void measure_job_keys(uid_t uid, const char *directory, const char *command, uint64_t ret[static POLICY_KEYS])
