@@ -46,10 +46,7 @@ static bool has_two_pids(const char *status)
 
 static void read_text(pid_t pid, const char *name, char *ret, size_t cap)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	if (file_read_small(path, ret, cap) < 0)
+	if (file_read_small(proc_path(pid, "%s", name), ret, cap) < 0)
 		*ret = '\0';
 }
 
@@ -58,11 +55,11 @@ static void read_mounts(struct confinement *c, pid_t pid, uint64_t usual)
 {
 	_cleanup_fclose_ FILE *f = nullptr;
 	_cleanup_free_ char *line = nullptr;
-	char path[64], mark[64], point[3];
+	char mark[64], point[3];
 	unsigned id;
 	size_t cap = 0;
+	const char *path = proc_path(pid, "mountinfo");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", pid);
 	(void)snprintf(mark, sizeof(mark), " - tmpfs %s ", CONFINEMENT_VIEW);
 	f = fopen(path, "re");
 	while (f && getline(&line, &cap, f) > 0) {
@@ -78,7 +75,6 @@ static int read_confinement(struct confinement *ret, pid_t pid, uint64_t usual_r
 {
 	_cleanup_free_ char *status = nullptr;
 	struct stat st = {};
-	char path[64];
 	int r = pid > 0 ? proc_read_status_text(pid, &status) : -ESRCH;
 
 	if (r < 0)
@@ -89,8 +85,7 @@ static int read_confinement(struct confinement *ret, pid_t pid, uint64_t usual_r
 				    .bounding_set = status_value(status, "\nCapBnd:", 16),
 				    .capabilities = status_value(status, "\nCapPrm:", 16)};
 	ret->in_pid_namespace = has_two_pids(status);
-	(void)snprintf(path, sizeof(path), "/proc/%d/net/dev", pid);
-	(void)stat(path, &st);
+	(void)stat(proc_path(pid, "net/dev"), &st);
 	ret->network = st.st_ino;
 	read_text(pid, "uid_map", ret->uid_map, sizeof(ret->uid_map));
 	read_text(pid, "attr/apparmor/current", ret->profile, sizeof(ret->profile));

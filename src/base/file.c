@@ -2,6 +2,7 @@
 /* Small files and /proc; see file.h. */
 #include "file.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -9,6 +10,7 @@
 #include <limits.h>
 #include <linux/magic.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -215,13 +217,22 @@ static int read_stat(const char *path, pid_t pid, struct proc_stat *ret)
 	return 0;
 }
 
+const char *proc_format_path(char ret[static PROC_PATH_SIZE], int64_t pid, const char *format, ...)
+{
+	int n = snprintf(ret, PROC_PATH_SIZE, "/proc/%lld/", (long long)pid);
+	va_list args;
+
+	va_start(args, format);
+	n += vsnprintf(ret + n, PROC_PATH_SIZE - (size_t)n, format, args);
+	va_end(args);
+	assert((size_t)n < PROC_PATH_SIZE);
+	return ret;
+}
+
 int proc_open(pid_t pid, const char *name)
 {
-	char path[64];
-	int fd;
+	int fd = open(proc_path(pid, "%s", name), O_RDONLY | O_CLOEXEC);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
 }
 
@@ -231,10 +242,8 @@ int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap)
 	_cleanup_fclose_ FILE *f = NULL;
 	_cleanup_free_ char *line = NULL;
 	size_t line_cap = 0;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", pid);
-	f = fopen(path, "re");
+	f = fopen(proc_path(pid, "mountinfo"), "re");
 	while (f && getline(&line, &line_cap, f) > 0) {
 		const char *from = strstr(line, " - "), *to = strrchr(line, ' ');
 
@@ -249,21 +258,20 @@ int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap)
 mode_t proc_fd_type(pid_t pid, int fd)
 {
 	struct statx x;
-	char path[60];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0 ? x.stx_mode & S_IFMT : 0;
+	return statx(AT_FDCWD, proc_path(pid, "fd/%d", fd), AT_STATX_DONT_SYNC, STATX_TYPE, &x) == 0
+		   ? x.stx_mode & S_IFMT
+		   : 0;
 }
 
 /* fs/proc/fd.c writes the head, and show_fd_locks() in fs/locks.c a line for each lock and lease. */
 int proc_read_fd(pid_t pid, int fd, struct proc_fd *ret)
 {
-	char path[60], text[2048];
+	char text[2048];
 	ssize_t n;
 	bool cut;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", pid, fd);
-	n = file_read_small(path, text, sizeof(text));
+	n = file_read_small(proc_path(pid, "fdinfo/%d", fd), text, sizeof(text));
 	if (n < 0)
 		return (int)n;
 	if (sscanf(text, "pos: %" SCNu64 " flags: %o", &ret->position, &ret->flags) != 2)
@@ -292,20 +300,16 @@ int proc_copy_fd(pid_t pid, int fd)
 
 const char *proc_path_inside(pid_t pid, const char *path)
 {
-	char link[40], root[PATH_MAX];
+	char root[PATH_MAX];
 	ssize_t n;
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/root", pid);
-	n = readlink(link, root, sizeof(root));
+	n = readlink(proc_path(pid, "root"), root, sizeof(root));
 	return n > 1 && strncmp(path, root, (size_t)n) == 0 && path[n] == '/' ? path + n : path;
 }
 
 int proc_read_stat(pid_t pid, struct proc_stat *ret)
 {
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	return read_stat(path, pid, ret);
+	return read_stat(proc_path(pid, "stat"), pid, ret);
 }
 
 bool proc_is_hidden(pid_t pid)
@@ -317,28 +321,20 @@ bool proc_is_hidden(pid_t pid)
 
 int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret)
 {
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/stat", pid, tid);
-	return read_stat(path, tid, ret);
+	return read_stat(proc_path(pid, "task/%d/stat", tid), tid, ret);
 }
 
 int proc_read_status_text(pid_t pid, char **ret)
 {
-	char path[40];
 	int r;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", pid);
-	r = file_read_all(path, STATUS_MAX, ret, NULL);
+	r = file_read_all(proc_path(pid, "status"), STATUS_MAX, ret, NULL);
 	return r == -ENOENT ? -ESRCH : r;
 }
 
 FILE *proc_open_children(pid_t pid, pid_t tid)
 {
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, tid);
-	return fopen(path, "re");
+	return fopen(proc_path(pid, "task/%d/children", tid), "re");
 }
 
 /* Only the space behind a number shows that it is whole. */
@@ -370,11 +366,10 @@ int proc_read_status(pid_t pid, const char *key, char *ret, size_t cap)
 int proc_read_io(int64_t pid, struct proc_io *ret)
 {
 	unsigned long long reads, writes, got, put;
-	char path[40], text[400];
+	char text[400];
 	ssize_t n;
 
-	(void)snprintf(path, sizeof(path), "/proc/%lld/io", (long long)pid);
-	n = file_read_small(path, text, sizeof(text));
+	n = file_read_small(proc_path(pid, "io"), text, sizeof(text));
 	if (n < 0)
 		return n == -ENOENT ? -ESRCH : (int)n;
 	if (sscanf(text, "rchar: %llu wchar: %llu syscr: %llu syscw: %llu", &got, &put, &reads, &writes) != 4)

@@ -26,6 +26,13 @@ int file_write_atomic(const char *path, const void *p, size_t n, unsigned mode) 
 int file_write_until_boot(const char *path, const void *p, size_t n, unsigned mode) _must_check_;
 int file_mkdir_p(const char *path, unsigned mode) _must_check_;
 
+/* proc_path(pid, "fd/%d", fd) is "/proc/PID/fd/FD". The text lives until the end of the enclosing block. The format
+ * must not take a name of unbounded length. */
+constexpr size_t PROC_PATH_SIZE = 128;
+#define proc_path(pid, ...) proc_format_path((char[PROC_PATH_SIZE]){}, pid, __VA_ARGS__)
+[[gnu::format(printf, 3, 4)]] const char *proc_format_path(char ret[static PROC_PATH_SIZE], int64_t pid,
+							   const char *format, ...);
+
 /* In proc_stat.flags: PF_* of the kernel's linux/sched.h. */
 #define PROC_EXITING 0x4U
 #define PROC_IO_WORKER 0x10U

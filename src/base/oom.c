@@ -10,11 +10,10 @@
 
 int oom_read(pid_t pid, int *ret)
 {
-	char path[48], text[16];
+	char text[16];
 	ssize_t n;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/oom_score_adj", pid);
-	n = file_read_small(pid ? path : OWN, text, sizeof(text));
+	n = file_read_small(pid ? proc_path(pid, "oom_score_adj") : OWN, text, sizeof(text));
 	if (n < 0)
 		return (int)n;
 	*ret = atoi(text);

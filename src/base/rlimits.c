@@ -19,14 +19,13 @@ static rlim_t value_of(const char *word)
 
 int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS])
 {
-	char path[40], text[4096], soft[24], hard[24];
+	char text[4096], soft[24], hard[24];
 	const char *line = text;
 	ssize_t n;
 
 	for (int i = 0; i < RLIM_NLIMITS; i++)
 		ret[i] = (struct rlimit){RLIM_INFINITY, RLIM_INFINITY};
-	(void)snprintf(path, sizeof(path), "/proc/%d/limits", pid);
-	n = file_read_small(path, text, sizeof(text));
+	n = file_read_small(proc_path(pid, "limits"), text, sizeof(text));
 	if (n <= 0)
 		return n < 0 ? (int)n : -ESRCH;
 	for (int i = 0; i < RLIM_NLIMITS && (line = strchr(line, '\n')) && strlen(++line) > NAME_COLUMNS; i++) {

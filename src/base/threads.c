@@ -23,10 +23,9 @@ void thread_walk_release(struct thread_walk *w)
 /* Most processes have one. The directory has two links and one for each: proc_task_getattr() in fs/proc/base.c. */
 static DIR *open_if_several(pid_t pid)
 {
-	char path[40];
 	struct stat st;
+	const char *path = proc_path(pid, "task");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
 	return stat(path, &st) == 0 && st.st_nlink > 3 ? opendir(path) : NULL;
 }
 
@@ -61,11 +60,9 @@ ssize_t thread_list(pid_t pid, pid_t **ret)
 	_cleanup_closedir_ DIR *dir = NULL;
 	_cleanup_free_ pid_t *v = NULL;
 	size_t n = 0, cap = 0;
-	char path[40];
 	struct dirent *d;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(pid, "task"));
 	if (!dir)
 		return errno == ENOENT ? -ESRCH : -errno;
 	while ((d = readdir(dir))) { /* in the order of their making: fs/proc/base.c, first_tid() */
@@ -98,12 +95,11 @@ pid_t thread_process(pid_t tid)
 
 int thread_open_flags(pid_t tid)
 {
-	char path[40], text[256];
+	char text[256];
 	unsigned long args[3];
 	long nr;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", tid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
+	if (file_read_small(proc_path(tid, "syscall"), text, sizeof(text)) <= 0)
 		return -ESRCH;
 	if (strncmp(text, "running", strlen("running")) == 0)
 		return -EAGAIN;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See frames.h. */
-#include "base/hash.h"
 #include "frames.h"
 
 #include <errno.h>
@@ -15,6 +14,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "base/hash.h"
 #include "../base/cgroup.h"
 #include "../base/clock.h"
 #include "../base/sock.h"

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "base/file.h"
 #include "../base/cleanup.h"
 #include "../base/file.h"
 
@@ -19,10 +20,8 @@ static bool has(pid_t pid, int fd)
 {
 	_cleanup_closedir_ DIR *fds = NULL;
 	const struct dirent *de;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	fds = opendir(path);
+	fds = opendir(proc_path(pid, "fd"));
 	while (fds && (de = readdir(fds)))
 		if (*de->d_name != '.' &&
 		    syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, fd, strtol(de->d_name, NULL, 10)) == 0)
@@ -47,11 +46,10 @@ static size_t count_holders(int fd)
 static bool waits_for_commands(pid_t pid)
 {
 	static const char *const programs[] = {"sh", "dash", "bash", "time", "timeout"};
-	char link[40], path[256] = "";
+	char path[256] = "";
 	const char *slash;
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/exe", pid);
-	slash = readlink(link, path, sizeof(path) - 1) > 0 ? strrchr(path, '/') : NULL;
+	slash = readlink(proc_path(pid, "exe"), path, sizeof(path) - 1) > 0 ? strrchr(path, '/') : NULL;
 	for (size_t i = 0; slash && i < ARRAY_SIZE(programs); i++)
 		if (!strcmp(slash + 1, programs[i]))
 			return true;

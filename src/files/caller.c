@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include "base/file.h"
 #include "../base/file.h"
 
 #define PF_EXITING 4
@@ -23,11 +24,11 @@ static unsigned long long field(const char *text, int number)
 
 bool caller_is_killed(pid_t thread)
 {
-	char path[64], text[1200];
+	char text[1200];
 	const char *rest;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/stat", thread, thread);
-	rest = file_read_small(path, text, sizeof(text)) > 0 ? strrchr(text, ')') : NULL;
+	rest = file_read_small(proc_path(thread, "task/%d/stat", thread), text, sizeof(text)) > 0 ? strrchr(text, ')')
+												  : NULL;
 	if (field(rest, FIELD_FLAGS) & PF_EXITING)
 		return WIFSIGNALED((int)field(rest, FIELD_STATUS));
 	return field(rest, FIELD_PENDING) & 1U << (SIGKILL - 1);

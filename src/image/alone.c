@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 #include "../base/threads.h"
 
@@ -92,11 +93,9 @@ static bool is_of(const struct image_maps *m, uint64_t dev, uint64_t ino)
 static int thread_has_some(pid_t pid, pid_t tid, const struct image_maps *of)
 {
 	_cleanup_free_ char *text = NULL;
-	char path[60];
 	int r;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/maps", pid, tid);
-	r = file_read_all(path, TEXT_MAX, &text, NULL);
+	r = file_read_all(proc_path(pid, "task/%d/maps", tid), TEXT_MAX, &text, NULL);
 	if (r < 0 || !*text)
 		return r < 0 && r != -ENOENT ? r : -ESRCH;
 	for (const char *line = text; line && *line; line = strchr(line, '\n')) {

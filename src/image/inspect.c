@@ -17,6 +17,7 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 #include "../base/freezer.h"
 #include "../base/overcommit.h"
@@ -118,11 +119,9 @@ static uint64_t number_of(pid_t pid, const char *name)
 static bool runs_our_program(pid_t pid)
 {
 	struct stat ours, theirs;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/exe", pid);
-	return stat("/proc/self/exe", &ours) == 0 && stat(path, &theirs) == 0 && ours.st_dev == theirs.st_dev &&
-	       ours.st_ino == theirs.st_ino;
+	return stat("/proc/self/exe", &ours) == 0 && stat(proc_path(pid, "exe"), &theirs) == 0 &&
+	       ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino;
 }
 
 /* As it began. The first process of a container may be godwitd, which adds one. */
@@ -168,11 +167,11 @@ static void check_tracer(struct inspect *x, pid_t tracer)
 /* As after `unshare -r`: there is no other id to change to. */
 static bool maps_one_id(pid_t pid, const char *name)
 {
-	char path[40], text[128];
+	char text[128];
 	unsigned n, more;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	return file_read_small(path, text, sizeof(text)) > 0 && sscanf(text, "%*u %*u %u %u", &n, &more) == 1 && n == 1;
+	return file_read_small(proc_path(pid, "%s", name), text, sizeof(text)) > 0 &&
+	       sscanf(text, "%*u %*u %u %u", &n, &more) == 1 && n == 1;
 }
 
 static bool ids_differ(const char *line)
@@ -239,14 +238,12 @@ static void check_status(struct inspect *x, const char *text, pid_t pid)
 /* Containers get a time namespace with the same clocks, too. A kernel without such namespaces has no such files. */
 static void check_clocks(struct inspect *x, pid_t pid)
 {
-	char path[48], its[128], ours[128];
+	char its[128], ours[128];
 	struct stat a, b;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/time", pid);
-	if (stat(path, &a) < 0 || stat("/proc/self/ns/time", &b) < 0 || a.st_ino == b.st_ino)
+	if (stat(proc_path(pid, "ns/time"), &a) < 0 || stat("/proc/self/ns/time", &b) < 0 || a.st_ino == b.st_ino)
 		return;
-	(void)snprintf(path, sizeof(path), "/proc/%d/timens_offsets", pid);
-	if (file_read_small(path, its, sizeof(its)) > 0 &&
+	if (file_read_small(proc_path(pid, "timens_offsets"), its, sizeof(its)) > 0 &&
 	    file_read_small("/proc/self/timens_offsets", ours, sizeof(ours)) > 0 && strcmp(its, ours) != 0)
 		add(x, REASON_TIME_NAMESPACE, "it lives in a time namespace with other clocks");
 }
@@ -254,11 +251,9 @@ static void check_clocks(struct inspect *x, pid_t pid)
 /* 0: there is none. */
 static ino_t namespace_of(pid_t tid, const char *name)
 {
-	char path[60];
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/%s", tid, name);
-	return stat(path, &st) < 0 ? 0 : st.st_ino;
+	return stat(proc_path(tid, "ns/%s", name), &st) < 0 ? 0 : st.st_ino;
 }
 
 /* Then it has given back what it shared. The figures of the whole process would be a sum over all its threads. */
@@ -480,12 +475,11 @@ static void check_timed_waits(struct inspect *x, pid_t pid)
 {
 	_cleanup_free_ pid_t *v = NULL;
 	ssize_t n = x->threads < 2 || x->threads > IMAGE_THREADS_MAX ? 0 : thread_list(pid, &v);
-	char path[60], text[200];
+	char text[200];
 	uint64_t nr, args[4];
 
 	for (ssize_t i = 0; v && i < n; i++) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/syscall", pid, v[i]);
-		if (file_read_small(path, text, sizeof(text)) > 0 &&
+		if (file_read_small(proc_path(pid, "task/%d/syscall", v[i]), text, sizeof(text)) > 0 &&
 		    sscanf(text, "%" SCNu64 " %" SCNx64 " %" SCNx64 " %" SCNx64 " %" SCNx64, &nr, args, args + 1,
 			   args + 2, args + 3) == 5 &&
 		    inspect_may_be_futex(nr, args)) {
@@ -561,10 +555,8 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 static void check_timers(struct inspect *x, pid_t pid)
 {
 	_cleanup_free_ char *text = NULL;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/timers", pid);
-	if (file_read_all(path, 1 << 20, &text, NULL) < 0)
+	if (file_read_all(proc_path(pid, "timers"), 1 << 20, &text, NULL) < 0)
 		return; /* kernels without CHECKPOINT_RESTORE have no such file; then no timer is seen */
 	for (const char *p = strstr(text, "ClockID:"); p; p = strstr(p + 1, "ClockID:")) {
 		long id = strtol(p + 8, NULL, 10);
@@ -672,7 +664,7 @@ static bool access_denied(pid_t pid)
 /* Everything that is not seen in the list of mappings. */
 static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool descriptors, struct err *e)
 {
-	char path[40], text[64];
+	char text[64];
 	int r = descriptors ? check_descriptors(x, pid) : 0;
 
 	if (access_denied(pid))
@@ -683,8 +675,7 @@ static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool desc
 	check_threads(x, pid);
 	check_timers(x, pid);
 	check_vm_shared(x, pid, ppid);
-	(void)snprintf(path, sizeof(path), "/proc/%d/personality", pid);
-	if (file_read_small(path, text, sizeof(text)) > 0)
+	if (file_read_small(proc_path(pid, "personality"), text, sizeof(text)) > 0)
 		x->personality = strtoull(text, NULL, 16);
 	/* A host would not know which files may not be executed. 32-bit programs have it too, and another reason. */
 	if ((x->personality & READ_IMPLIES_EXEC) && x->mm.start_stack > UINT32_MAX)

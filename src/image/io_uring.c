@@ -22,6 +22,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 
 #define ENTRIES 256
@@ -107,7 +108,6 @@ enum uring_state uring_state_of(pid_t pid, const struct image_maps *m)
 	struct census c = {0};
 	const struct dirent *d;
 	size_t mappings = 0;
-	char path[40];
 
 	for (const struct image_vma *v = m->v; v < m->v + m->n; v++) {
 		if ((v->flags & VMA_RING) && (v->flags & VMA_DEVICE))
@@ -116,8 +116,7 @@ enum uring_state uring_state_of(pid_t pid, const struct image_maps *m)
 	}
 	if (!mappings)
 		return URING_NONE;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(pid, "fd"));
 	while (dir && (d = readdir(dir))) {
 		enum uring_state one = URING_IDLE;
 		char name[32] = "";

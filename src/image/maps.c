@@ -12,6 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 #include "io_uring.h"
 
@@ -436,9 +437,8 @@ int maps_parse(struct image_maps *m, char *text)
 
 int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags)
 {
-	char path[40];
+	const char *path = proc_path(pid, "%s", with_flags ? "smaps" : "maps");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, with_flags ? "smaps" : "maps");
 	*ret = (struct maps_reader){.fd = open(path, O_RDONLY | O_CLOEXEC)};
 	if (ret->fd < 0)
 		return -errno;

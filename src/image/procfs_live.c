@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 
 /* One of its threads may have been named by its id, as if it were a process. */
@@ -54,10 +55,10 @@ int view_read(const struct view *v, bool traced, struct buf *out)
 
 int view_of_descriptor(pid_t pid, int fd, struct view *ret)
 {
-	char path[60], link[PATH_MAX];
+	char link[PATH_MAX];
 	ssize_t n;
+	const char *path = proc_path(pid, "fd/%d", fd);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
 	n = readlink(path, link, sizeof(link) - 1);
 	if (n < 0 && errno != ENAMETOOLONG) /* nothing in /proc has so long a path */
 		return errno == ENOENT ? -EBADF : -errno;

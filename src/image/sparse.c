@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "base/file.h"
 #include "../wire/reasons.h"
 #include "alone.h"
 #include "maps.h"
@@ -71,7 +72,6 @@ void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd)
 {
 	_cleanup_fclose_ FILE *smaps = NULL;
 	uint64_t bytes = 0;
-	char path[40];
 
 	for (struct image_vma *v = m->v; v < m->v + m->n; v++) {
 		v->flags &= ~(uint32_t)VMA_RESERVED;
@@ -79,8 +79,7 @@ void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd)
 	}
 	if (!sparse_is_slow(pagemap_fd, bytes))
 		return;
-	(void)snprintf(path, sizeof(path), "/proc/%d/smaps", pid);
-	smaps = fopen(path, "re");
+	smaps = fopen(proc_path(pid, "smaps"), "re");
 	if (smaps)
 		mark_empty(m, smaps);
 }

@@ -9,14 +9,13 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/file.h"
+
 static int mem_fd(struct tracee *t)
 {
-	char path[40];
-
 	if (t->mem_fd >= 0)
 		return t->mem_fd;
-	(void)snprintf(path, sizeof(path), "/proc/%d/mem", t->pid);
-	t->mem_fd = open(path, O_RDWR | O_CLOEXEC);
+	t->mem_fd = open(proc_path(t->pid, "mem"), O_RDWR | O_CLOEXEC);
 	return t->mem_fd >= 0 ? t->mem_fd : -errno;
 }
 

@@ -9,7 +9,6 @@
  * The table is a file of rows. A row that two helpers have written at once fails its check, and is worked out anew. A
  * lock only keeps the helpers of a burst from all reading the same file.
  */
-#include "base/hash.h"
 #include "twin.h"
 
 #include <errno.h>
@@ -28,6 +27,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "../base/clock.h"
 
 #define USR "/usr/"

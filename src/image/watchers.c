@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "../base/file.h"
 #include "../base/threads.h"
 #include "maps.h"
@@ -59,10 +60,8 @@ static bool code_contains(pid_t pid, const char *text, const char *unless)
 	_cleanup_fclose_ FILE *maps = nullptr;
 	_cleanup_free_ char *line = nullptr;
 	size_t size = 0;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/maps", pid);
-	maps = fopen(path, "re");
+	maps = fopen(proc_path(pid, "maps"), "re");
 	while (maps && getline(&line, &size, maps) > 0) {
 		_cleanup_close_ int fd = open_code(pid, line);
 
@@ -74,10 +73,7 @@ static bool code_contains(pid_t pid, const char *text, const char *unless)
 
 static DIR *open_directory(pid_t pid, const char *name)
 {
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	return opendir(path);
+	return opendir(proc_path(pid, "%s", name));
 }
 
 static bool holds_pidfd(pid_t holder, pid_t pid)
@@ -105,10 +101,10 @@ bool watchers_old_glib(pid_t pid, pid_t parent)
 
 static bool is_named_perf(pid_t pid)
 {
-	char path[40], name[32];
+	char name[32];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/comm", pid);
-	return file_read_small(path, name, sizeof(name)) > 0 && (!strcmp(name, "perf\n") || !strncmp(name, "perf_", 5));
+	return file_read_small(proc_path(pid, "comm"), name, sizeof(name)) > 0 &&
+	       (!strcmp(name, "perf\n") || !strncmp(name, "perf_", 5));
 }
 
 /* Only the name tells of another user's process, as after sudo. */
@@ -130,11 +126,10 @@ static bool holds_perf_event(pid_t pid)
 /* Returns the file's strings as one, with spaces between them, or null. The caller frees it. */
 static char *read_strings(pid_t pid, const char *name)
 {
-	char path[40], *text = nullptr;
+	char *text = nullptr;
 	size_t n = 0;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	if (file_read_all(path, STRINGS_MAX_BYTES, &text, &n) < 0)
+	if (file_read_all(proc_path(pid, "%s", name), STRINGS_MAX_BYTES, &text, &n) < 0)
 		return nullptr;
 	for (size_t i = 0; i < n; i++)
 		text[i] = text[i] ? text[i] : ' ';

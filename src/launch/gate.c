@@ -151,10 +151,8 @@ static int add_lease(struct holder *h, int number, bool bars)
 {
 	_cleanup_free_ struct lease *l = malloc(sizeof(*l));
 	_cleanup_close_ int path = -1;
-	char link[60];
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", h->pid, number);
-	path = open(link, O_PATH | O_CLOEXEC);
+	path = open(proc_path(h->pid, "fd/%d", number), O_PATH | O_CLOEXEC);
 	if (!l || path < 0 || path > gate.fd_limit / 2)
 		return -ENOLCK;
 	*l = (struct lease){.next = gate.leases, .holder = h, .number = number, .path = path, .inode = inode_of(path)};

@@ -14,7 +14,7 @@
  */
 #include <errno.h>
 #include <string.h>
-#include "base/hash.h"
+#include "../base/hash.h"
 #include "record.h"
 
 static const uint8_t magic[8] = {'g', 'o', 'd', 'w', 'i', 't', 'R', '\n'};

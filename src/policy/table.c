@@ -4,7 +4,7 @@
  * Promise: no allocation; the same seed gives the same luck. Must not: be used as cryptography.
  */
 #include <string.h>
-#include "base/hash.h"
+#include "../base/hash.h"
 #include "internal.h"
 
 void table_init(struct table *t, uint32_t *bucket, uint32_t n_buckets, uint32_t *next, uint32_t max)

@@ -258,11 +258,10 @@ static size_t netns_inodes(const struct sandbox *s, const char *node, ino_t *ino
 
 static bool in_cgroup(pid_t pid, const char *part)
 {
-	char path[48], text[4096];
+	char text[4096];
 	const char *p;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
+	if (file_read_small(proc_path(pid, "cgroup"), text, sizeof(text)) <= 0)
 		return false;
 	p = strstr(text, part);
 	return p && (p[strlen(part)] == '/' || p[strlen(part)] == '\n');
@@ -271,10 +270,8 @@ static bool in_cgroup(pid_t pid, const char *part)
 static bool in_netns(pid_t pid, const ino_t *inodes, size_t n)
 {
 	struct stat st;
-	char path[48];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
-	if (stat(path, &st) < 0)
+	if (stat(proc_path(pid, "ns/net"), &st) < 0)
 		return false;
 	for (size_t i = 0; i < n; i++) {
 		if (inodes[i] == st.st_ino)

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/file.h"
 #include "cli/core/cli.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
@@ -15,10 +16,8 @@
 static void tell(long long pid, const char *text)
 {
 	_cleanup_close_ int fd = -1;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%lld/fd/2", pid);
-	fd = open(path, O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+	fd = open(proc_path(pid, "fd/2"), O_WRONLY | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
 	if (fd >= 0 && isatty(fd))
 		(void)!write(fd, text, strlen(text));
 }

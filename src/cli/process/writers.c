@@ -56,11 +56,9 @@ static bool is_same_file(const struct writers *w, int dir, const char *name)
 static bool has_hidden_child(pid_t pid)
 {
 	_cleanup_fclose_ FILE *children = proc_open_children(pid, pid);
-	char path[40];
 
 	for (pid_t child; (child = proc_next_child(children));) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/fd", child);
-		if (access(path, R_OK) < 0)
+		if (access(proc_path(child, "fd"), R_OK) < 0)
 			return true;
 	}
 	return false;
@@ -85,11 +83,9 @@ static void look_at_process(const struct writers *w, pid_t pid, struct holders *
 {
 	const struct dirent *e;
 	bool writes = false;
-	char path[40];
 	DIR *fds;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	fds = opendir(path);
+	fds = opendir(proc_path(pid, "fd"));
 	if (!fds)
 		return;
 	while ((e = readdir(fds))) {

@@ -166,13 +166,14 @@ static void call(const struct web *w, int fd, const char *method, const char *bo
 static void file(int fd, const char *name)
 {
 	static const struct {
-		const char *name, *type, *text;
+		const char *name, *type;
+		const unsigned char *text;
 	} files[] = {
 	    {"", "text/html", web_html}, {"page.css", "text/css", web_css}, {"page.js", "text/javascript", web_js}};
 
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		if (!strcmp(name, files[i].name)) {
-			reply(fd, 200, files[i].type, "", files[i].text);
+			reply(fd, 200, files[i].type, "", (const char *)files[i].text);
 			return;
 		}
 	}

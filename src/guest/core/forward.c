@@ -46,11 +46,11 @@ int agent_bring_home(struct agent *a, struct guest_thread *g, unsigned reason, u
 uint64_t agent_stack_pointer(const struct guest_thread *g)
 {
 	uint64_t sp = 0, deadline = clock_mono_ns() + AGENT_STEP_NS;
-	char path[40], text[256];
+	char text[256];
 	int tries = 0;
 	bool running, late;
+	const char *path = proc_path(g->t.pid, "syscall");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
 	/* One that we interrupt while it begins to wait for us runs for a moment more, once it has a processor. */
 	do {
 		late = clock_mono_ns() >= deadline;

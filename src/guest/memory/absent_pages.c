@@ -31,10 +31,10 @@ void absent_note_fault(struct agent *a, pid_t tid, uint64_t page)
 /* One that sleeps in the fault of an instruction has the call -1: proc_pid_syscall(5). */
 static bool is_in_call(const struct guest_thread *g)
 {
-	char path[40], text[200];
+	char text[200];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
-	return g->t.stop == TRACEE_RUNNING && file_read_small(path, text, sizeof(text)) > 0 && *text != '-';
+	return g->t.stop == TRACEE_RUNNING && file_read_small(proc_path(g->t.pid, "syscall"), text, sizeof(text)) > 0 &&
+	       *text != '-';
 }
 
 /* An instruction would get a SIGBUS for broken memory, which the kernel logs. */

@@ -59,11 +59,11 @@ static struct brake {
 static uint64_t faults_so_far(struct agent *a)
 {
 	uint64_t faults = brake.faults;
-	char path[40], text[400];
+	char text[400];
 	const char *fields;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/stat", main_tracee(a)->pid);
-	fields = file_read_small(path, text, sizeof(text)) > 0 ? strrchr(text, ')') : NULL;
+	fields = file_read_small(proc_path(main_tracee(a)->pid, "stat"), text, sizeof(text)) > 0 ? strrchr(text, ')')
+												 : NULL;
 	if (fields)
 		(void)sscanf(fields, ") %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &faults);
 	return faults;

@@ -64,10 +64,9 @@ void spill_after_fork(struct agent *a)
 
 static uint64_t resident_bytes(struct agent *a)
 {
-	char path[40], text[200], *pages;
+	char text[200], *pages;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/statm", main_tracee(a)->pid);
-	if (file_read_small(path, text, sizeof(text)) <= 0)
+	if (file_read_small(proc_path(main_tracee(a)->pid, "statm"), text, sizeof(text)) <= 0)
 		return 0;
 	(void)strtoull(text, &pages, 10);
 	return strtoull(pages, NULL, 10) * IMAGE_PAGE;

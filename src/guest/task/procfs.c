@@ -35,12 +35,11 @@ static int read_memory(struct agent *a, uint64_t addr, uint64_t n, char **ret)
 static int read_text(struct agent *a, enum view_kind kind, char **ret, size_t *ret_len)
 {
 	bool itself = kind == VIEW_SMAPS || kind == VIEW_ROLLUP;
-	char path[60];
 	int r;
 
 	postcopy_finish_release(a);
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", main_tracee(a)->pid, itself ? view_name(kind) : "maps");
-	r = file_read_all(path, VIEW_TEXT_MAX, ret, ret_len);
+	r = file_read_all(proc_path(main_tracee(a)->pid, "%s", itself ? view_name(kind) : "maps"), VIEW_TEXT_MAX, ret,
+			  ret_len);
 	if (r >= 0)
 		*ret_len = windows_hide_text(*ret, *ret_len);
 	return r;
@@ -51,7 +50,6 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 {
 	struct guest_thread *g = thread_of_tid(a, m->about);
 	struct image_cpu used;
-	char path[40];
 	ssize_t n;
 	size_t len = m->bytes;
 	int r;
@@ -65,8 +63,7 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 	if (m->kind == VIEW_RIGHT)
 		return 0;
 	r = m->kind == VIEW_ARGUMENTS ? read_memory(a, m->addr, m->bytes, text) : read_text(a, m->kind, text, &len);
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", main_tracee(a)->pid);
-	n = file_read_small(path, status, cap);
+	n = file_read_small(proc_path(main_tracee(a)->pid, "status"), status, cap);
 	if (r < 0 || n <= 0)
 		return r < 0 ? r : -ESRCH;
 	footprint_mend(a, status);

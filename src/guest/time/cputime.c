@@ -131,15 +131,14 @@ bool agent_cpu_starves(struct agent *a, uint64_t now_ns)
  * of the last tick. */
 static void count_thread(struct guest_thread *g, struct image_cpu *total)
 {
-	char path[60], text[64];
+	char text[64];
 	struct proc_stat st;
 	uint64_t all;
 
 	if (proc_read_thread_stat(main_tracee(g->a)->pid, g->t.pid, &st) < 0)
 		return;
 	all = (st.utime + st.stime) * clock_tick_ns();
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", main_tracee(g->a)->pid, g->t.pid);
-	if (file_read_small(path, text, sizeof(text)) > 0)
+	if (file_read_small(proc_path(main_tracee(g->a)->pid, "task/%d/schedstat", g->t.pid), text, sizeof(text)) > 0)
 		(void)sscanf(text, "%" SCNu64, &all);
 	account_time(total, &g->cpu_seen, all, st.stime * clock_tick_ns());
 }

@@ -136,10 +136,10 @@ enum doing { DOING_WAIT, DOING_OTHER_CALL, DOING_NO_CALL };
 
 static enum doing doing_of(const struct guest_thread *g)
 {
-	char path[60], text[256];
+	char text[256];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", g->t.pid);
-	if (file_read_small(path, text, sizeof(text)) <= 0 || is_wait((unsigned)strtol(text, NULL, 10)))
+	if (file_read_small(proc_path(g->t.pid, "syscall"), text, sizeof(text)) <= 0 ||
+	    is_wait((unsigned)strtol(text, NULL, 10)))
 		return DOING_WAIT;
 	return strncmp(text, "running", 7) == 0 ? DOING_NO_CALL : DOING_OTHER_CALL;
 }

@@ -110,7 +110,6 @@ static bool has_our_user(const struct shepherd *s)
 static struct eyes *open_eyes(const struct shepherd *s)
 {
 	struct eyes *e = calloc(1, sizeof(*e));
-	char path[40];
 
 	if (!e)
 		return NULL;
@@ -118,8 +117,7 @@ static struct eyes *open_eyes(const struct shepherd *s)
 	e->paths = dentries_new(s->pid);
 	e->same = e->paths && has_our_user(s);
 	if (file_read_small("/proc/self/attr/current", e->own_label, sizeof(e->own_label)) > 0) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/attr/current", s->pid);
-		e->label = open(path, O_RDONLY | O_CLOEXEC);
+		e->label = open(proc_path(s->pid, "attr/current"), O_RDONLY | O_CLOEXEC);
 		e->same &= e->label >= 0;
 	}
 	return e;

@@ -47,11 +47,11 @@ struct paths {
 struct paths *dentries_new(pid_t pid)
 {
 	struct paths *p = calloc(1, sizeof(*p));
-	char path[40];
+	const char *path;
 
 	if (!p)
 		return NULL;
-	(void)snprintf(path, sizeof(path), "/proc/%d/mounts", pid);
+	path = proc_path(pid, "mounts");
 	p->pid = pid;
 	p->mounts = open(path, O_RDONLY | O_CLOEXEC);
 	return p;
@@ -137,10 +137,10 @@ static bool look_up(const struct paths *p, const struct directory *d, struct sta
 static bool has_on_mount(const struct paths *p, const char *what, uint64_t mount)
 {
 	struct statx x;
-	char link[40];
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/%s", p->pid, what);
-	return statx(AT_FDCWD, link, AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, IDENTITY, &x) == 0 && x.stx_mnt_id == mount;
+	return statx(AT_FDCWD, proc_path(p->pid, "%s", what), AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, IDENTITY, &x) ==
+		   0 &&
+	       x.stx_mnt_id == mount;
 }
 
 /* An interpreter looks for its modules beside its program. */

@@ -43,9 +43,8 @@ struct owners *idmap_new(void)
 bool idmap_are_ours(pid_t pid)
 {
 	struct stat ours, its;
-	char path[40];
+	const char *path = proc_path(pid, "ns/user");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/user", pid);
 	if (stat("/proc/self/ns/user", &ours) < 0)
 		return errno == ENOENT; /* a kernel without */
 	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;

@@ -210,8 +210,7 @@ static struct inputs *table_of(struct shepherd *s)
 	if (all) {
 		link_of(s, AT_FDCWD, link);
 		all->cwd = open(link, O_PATH | O_CLOEXEC);
-		(void)snprintf(link, sizeof(link), "/proc/%d/root", s->pid);
-		all->root = open(link, O_PATH | O_CLOEXEC);
+		all->root = open(proc_path(s->pid, "root"), O_PATH | O_CLOEXEC);
 	}
 	if (!all || all->cwd < 0 || all->root < 0)
 		undo_note_effect(s, EFFECT_UNTRACKED, nullptr);
@@ -292,10 +291,8 @@ static bool join_path(const struct shepherd *s, const char *link, const char *na
 /* What /proc says about the process itself is no input, as it follows from the work that is repeated. */
 static bool describes_itself(const struct shepherd *s, const char *path, bool follows)
 {
-	char own[40];
-	const char *const prefixes[] = {"/proc/self/", "/proc/thread-self/", own};
+	const char *const prefixes[] = {"/proc/self/", "/proc/thread-self/", proc_path(s->pid, "%s", "")};
 
-	(void)snprintf(own, sizeof(own), "/proc/%d/", s->pid);
 	for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
 		if (strncmp(path, prefixes[i], strlen(prefixes[i])) != 0)
 			continue;
@@ -434,11 +431,11 @@ void inputs_note_descriptor(struct shepherd *s, int fd)
 /* A file that has lost its name is left out, as hardly anybody can still write to it. */
 void inputs_note_mapping(struct shepherd *s, const struct image_vma *v)
 {
-	char link[80], path[PATH_MAX];
+	char path[PATH_MAX];
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/map_files/%llx-%llx", s->pid, (unsigned long long)v->start,
-		       (unsigned long long)v->end);
-	if (join_path(s, link, "", path))
+	if (join_path(
+		s, proc_path(s->pid, "map_files/%llx-%llx", (unsigned long long)v->start, (unsigned long long)v->end),
+		"", path))
 		(void)note_input(s, (struct input){INPUT_MAPPED, .path = path}, false);
 }
 

@@ -15,6 +15,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
+
 bool lookup_at(int fd, const char *name, uint32_t mask, struct statx *ret)
 {
 	return statx(fd, name, AT_EMPTY_PATH | AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, mask, ret) ==
@@ -67,18 +69,15 @@ ssize_t lookup_list(int fd, uint8_t *to, size_t cap)
 bool lookup_same_tree(pid_t pid)
 {
 	struct statx ours, its;
-	char root[40];
 
-	(void)snprintf(root, sizeof(root), "/proc/%d/root/", pid);
 	return lookup_at(AT_FDCWD, "/", STATX_INO | STATX_MNT_ID, &ours) &&
-	       lookup_at(AT_FDCWD, root, STATX_INO | STATX_MNT_ID, &its) && ours.stx_mnt_id == its.stx_mnt_id &&
-	       ours.stx_ino == its.stx_ino;
+	       lookup_at(AT_FDCWD, proc_path(pid, "root/"), STATX_INO | STATX_MNT_ID, &its) &&
+	       ours.stx_mnt_id == its.stx_mnt_id && ours.stx_ino == its.stx_ino;
 }
 
 bool lookup_same_root(pid_t pid)
 {
-	char path[40], root[2];
+	char root[2];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/root", pid);
-	return readlink(path, root, sizeof(root)) == 1;
+	return readlink(proc_path(pid, "root"), root, sizeof(root)) == 1;
 }

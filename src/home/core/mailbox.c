@@ -31,6 +31,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "home/core/mailbox_code.h"
 
@@ -174,21 +175,18 @@ bool mailbox_attended(const struct deputy *d)
 static bool has_our_pids(const struct shepherd *s)
 {
 	struct stat its, ours;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/ns/pid", s->pid);
-	return stat(path, &its) == 0 && stat("/proc/self/ns/pid", &ours) == 0 && its.st_ino == ours.st_ino;
+	return stat(proc_path(s->pid, "ns/pid"), &its) == 0 && stat("/proc/self/ns/pid", &ours) == 0 &&
+	       its.st_ino == ours.st_ino;
 }
 
 static int share_memory(const struct shepherd *s, uint8_t **ret)
 {
 	_cleanup_close_ int fd = -1;
-	char path[80];
 	struct stat st;
 	void *p;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/map_files/%llx-%llx", s->pid, MAILBOX_AT, MAILBOX_AT + IMAGE_PAGE);
-	fd = open(path, O_RDWR | O_CLOEXEC);
+	fd = open(proc_path(s->pid, "map_files/%llx-%llx", MAILBOX_AT, MAILBOX_AT + IMAGE_PAGE), O_RDWR | O_CLOEXEC);
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
 	if (st.st_size != SIZE)

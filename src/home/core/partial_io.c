@@ -66,13 +66,11 @@ static bool begins_anew(const struct shepherd *s, unsigned nr, const uint64_t ar
 static bool goes_on(const struct shepherd *s, unsigned nr, const uint64_t args[6])
 {
 	enum sysc_on on = sysc_goes_on(nr, args);
-	char path[50];
 	struct stat st;
 
 	if (on == SYSC_ON_NOTHING)
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[sysc_target(nr)]);
-	if (stat(path, &st) < 0)
+	if (stat(proc_path(s->pid, "fd/%d", (int)args[sysc_target(nr)]), &st) < 0)
 		return false;
 	if (on == SYSC_ON_ANY) /* into a pipe goes what has come and fits; the rest would wait, perhaps for ever */
 		return !S_ISFIFO(st.st_mode);

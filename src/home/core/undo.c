@@ -84,9 +84,8 @@ static struct undo_descriptor describe(const struct shepherd *s, int fd)
 {
 	struct undo_descriptor x = {.copy = -1};
 	struct statx st;
-	char link[60];
+	const char *link = proc_path(s->pid, "fd/%d", fd);
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
 	if (statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &st) < 0)
 		return x;
 	if (S_ISCHR(st.stx_mode))
@@ -373,11 +372,9 @@ static int each_descriptor(struct shepherd *s, int (*fn)(struct shepherd *s, int
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	const struct dirent *e;
-	char path[40];
 	int r = 0;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(s->pid, "fdinfo"));
 	if (!dir)
 		return -errno;
 	while (r == 0 && (e = readdir(dir)))

@@ -54,10 +54,9 @@ int descriptor_at(int dir, const char *name, struct descriptor *ret)
 struct descriptor descriptor_of(pid_t pid, int fd)
 {
 	struct descriptor x;
-	char path[60];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
-	if (descriptor_at(AT_FDCWD, path, &x) == 0 && !x.kind && proc_fd_type(pid, fd) == S_IFIFO)
+	if (descriptor_at(AT_FDCWD, proc_path(pid, "fd/%d", fd), &x) == 0 && !x.kind &&
+	    proc_fd_type(pid, fd) == S_IFIFO)
 		x.kind = DESCRIPTOR_PLAIN;
 	x.fd = fd;
 	return x;
@@ -122,11 +121,9 @@ int descriptors_read(pid_t pid, struct descriptors *ret)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	const struct dirent *e;
-	char path[40];
 	int r = 0;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(pid, "fd"));
 	if (!dir)
 		return -errno;
 	while (r == 0 && (e = readdir(dir))) {

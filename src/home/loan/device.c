@@ -29,10 +29,8 @@ static const struct device {
 static const struct device *device_at(const struct shepherd *s, int fd)
 {
 	struct stat st;
-	char path[60];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, fd);
-	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEM_MAJOR)
+	if (stat(proc_path(s->pid, "fd/%d", fd), &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEM_MAJOR)
 		return NULL;
 	for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {
 		if (devices[i].minor == minor(st.st_rdev))

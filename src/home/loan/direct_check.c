@@ -188,13 +188,11 @@ static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f
 	_cleanup_closedir_ DIR *dir = NULL;
 	const struct dirent *e;
 	struct stat st;
-	char path[40];
 
 	f->loan.fds[f->loan.fds_n++] = fd;
 	if (s->loans->direct->numbers[fd].has == NUMBER_SINGLE && f->kind != DIRECT_LOOSE)
 		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(s->pid, "fd"));
 	while (dir && (e = readdir(dir))) {
 		long other = strtol(e->d_name, NULL, 10), r;
 

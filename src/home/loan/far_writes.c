@@ -23,13 +23,12 @@ static void flush_all(pid_t pid)
 {
 	_cleanup_closedir_ DIR *d = NULL;
 	const struct dirent *entry;
-	char path[40], source[64];
+	char source[64];
 	uint64_t mount = UINT64_MAX;
 	bool ours = false;
 	struct statx x;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
-	d = opendir(path);
+	d = opendir(proc_path(pid, "fd"));
 	while (d && (entry = readdir(d))) {
 		_cleanup_close_ int copy = -1;
 

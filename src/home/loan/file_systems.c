@@ -44,12 +44,11 @@ uint32_t file_systems_type(struct file_systems *all, pid_t pid, int fd)
 {
 	struct known_file_system *oldest = all->known;
 	uint64_t now = clock_mono_ns();
-	char link[60];
 	struct statx x;
 	uint32_t type;
 	dev_t dev;
+	const char *link = proc_path(pid, "fd/%d", fd);
 
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
 	if (statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_MNT_ID, &x) < 0)
 		return 0;
 	dev = makedev(x.stx_dev_major, x.stx_dev_minor);

@@ -28,21 +28,19 @@
 /* Of another user's process, as of su(1), we may not read `syscall`. */
 static bool sleeps_in_wait(pid_t pid)
 {
-	char path[40], text[40];
+	char text[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", pid);
-	return file_read_small(path, text, sizeof(text)) > 0 && strcmp(text, "do_wait") == 0;
+	return file_read_small(proc_path(pid, "wchan"), text, sizeof(text)) > 0 && strcmp(text, "do_wait") == 0;
 }
 
 /* The file names a call only while the task is off the processor: proc_pid_syscall(5). */
 static bool is_in_wait(pid_t pid)
 {
-	char path[40], text[200];
+	char text[200];
 	uint64_t args[6] = {0};
 	int nr;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", pid);
-	if (file_read_small(path, text, sizeof(text)) < 0)
+	if (file_read_small(proc_path(pid, "syscall"), text, sizeof(text)) < 0)
 		return sleeps_in_wait(pid);
 	if (sscanf(text, "%d %*x %*x %" SCNx64 " %" SCNx64, &nr, &args[2], &args[3]) != 3)
 		return false;
@@ -70,10 +68,11 @@ static uint64_t switches_of(pid_t pid)
 /* 0: it is no pipe. */
 static uint64_t pipe_at(pid_t pid, int fd)
 {
-	char path[40], link[40] = "";
+	char link[40] = "";
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", pid, fd);
-	return readlink(path, link, sizeof(link) - 1) > 0 && !strncmp(link, "pipe:[", 6) ? number_behind(link, "[") : 0;
+	return readlink(proc_path(pid, "fd/%d", fd), link, sizeof(link) - 1) > 0 && !strncmp(link, "pipe:[", 6)
+		   ? number_behind(link, "[")
+		   : 0;
 }
 
 static bool is_among(const uint64_t *pipes, unsigned n, unsigned but, uint64_t pipe)

@@ -106,13 +106,11 @@ bool reads_could_lease(const struct shepherd *s, int fd)
 	_cleanup_close_ int own = -1;
 	struct stat st;
 	uint64_t position;
-	char link[60];
 	bool quiet;
 
 	if (!lent_is_plain(s, fd) || !may_open_old(s, fd, &position))
 		return false;
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
-	own = take_lease(s, link, &st, &quiet);
+	own = take_lease(s, proc_path(s->pid, "fd/%d", fd), &st, &quiet);
 	if (own >= 0)
 		lease_drop(own);
 	return own >= 0;
@@ -228,7 +226,8 @@ int reads_lend(struct deputy *d, struct shepherd_file like)
 {
 	struct shepherd *s = d->s;
 	struct loan_tags tags = {0};
-	char link[60], path[PATH_MAX];
+	char path[PATH_MAX];
+	const char *link;
 	int fd = like.loan.fd;
 	ssize_t n;
 
@@ -236,7 +235,7 @@ int reads_lend(struct deputy *d, struct shepherd_file like)
 	loan_set(&tags, LOAN_TAG_POSITION, like.begun_at);
 	if (like.waiters.n)
 		loan_set(&tags, LOAN_TAG_SHARED, 0);
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	link = proc_path(s->pid, "fd/%d", fd);
 	n = readlink(link, path, sizeof(path) - 1);
 	path[n < 0 ? 0 : n] = '\0';
 	if (seems_on_host(s, path))

@@ -73,10 +73,8 @@ static bool has_any_unread(const struct shepherd *s)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	struct dirent *e;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", s->pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(s->pid, "fdinfo"));
 	while (dir && (e = readdir(dir))) {
 		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, NULL, 10)))
 			return true;
@@ -92,25 +90,23 @@ static bool may_be_on_their_way(const struct shepherd *s)
 
 static DIR *open_table(pid_t pid, const char *name)
 {
-	char path[40];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-	return opendir(path);
+	return opendir(proc_path(pid, "%s", name));
 }
 
 /* Linux 5.6 tells how many wait in a socket. True also where nobody may look, except for init. */
 static bool table_awaits_descriptors(pid_t pid, pid_t tid)
 {
 	_cleanup_closedir_ DIR *dir = open_table(tid, "fdinfo");
-	char path[60], text[200];
+	char text[200];
 	const struct dirent *e;
 	const char *count;
 
 	if (!dir)
 		return pid != 1 && errno != ENOENT && errno != ESRCH;
 	while ((e = readdir(dir))) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%.12s", tid, e->d_name);
-		count = file_read_small(path, text, sizeof(text)) > 0 ? strstr(text, "\nscm_fds:") : NULL;
+		count = file_read_small(proc_path(tid, "fdinfo/%.12s", e->d_name), text, sizeof(text)) > 0
+			    ? strstr(text, "\nscm_fds:")
+			    : NULL;
 		if (count && strtol(count + strlen("\nscm_fds:"), NULL, 10))
 			return true;
 	}

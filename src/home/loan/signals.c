@@ -177,13 +177,12 @@ void signal_loan_blocked(struct deputy *d)
 static bool has_timer(const struct deputy *d)
 {
 	const struct itimerval alarm = mailbox_alarm(d);
-	char path[40], text[8];
+	char text[8];
 
 	/* One that has expired reads as none, and is set again only when its signal is taken: kernel/time/itimer.c. */
 	if (timerisset(&alarm.it_value) ? alarm.it_value.tv_sec < ALARM_SECONDS : timerisset(&alarm.it_interval))
 		return true;
-	(void)snprintf(path, sizeof(path), "/proc/%d/timers", d->s->pid);
-	return file_read_small(path, text, sizeof(text)) != 0;
+	return file_read_small(proc_path(d->s->pid, "timers"), text, sizeof(text)) != 0;
 }
 
 /* 0: the loan would not be safe. Signals that are not lent have no handler, and end or stop the process at once.

@@ -227,11 +227,9 @@ static int look_at_table(struct shepherd *s, pid_t pid, pid_t tid)
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	const struct dirent *d;
-	char path[40];
 	struct statx st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
-	dir = opendir(path);
+	dir = opendir(proc_path(tid, "fd"));
 	if (!dir)
 		return -errno;
 	while ((d = readdir(dir))) {
@@ -403,7 +401,6 @@ static int written_descriptor(const struct wire_call *m)
 bool exclusive_shm_is_written(const struct deputy *d)
 {
 	struct stat st;
-	char path[60];
 	int fd;
 
 	if (!has_files(d->s))
@@ -411,8 +408,7 @@ bool exclusive_shm_is_written(const struct deputy *d)
 	fd = written_descriptor(&d->call.m);
 	if (fd < 0)
 		return loans_call_passes(d);
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->s->pid, fd);
-	return stat(path, &st) == 0 && exclusive_shm_has_file(d->s, &st);
+	return stat(proc_path(d->s->pid, "fd/%d", fd), &st) == 0 && exclusive_shm_has_file(d->s, &st);
 }
 
 /* Stores beyond the end of a file that somebody has truncated are gone anyway. Any other store that fails would have

@@ -211,11 +211,11 @@ static int lease_by_path(struct shepherd *s, const char *path, bool shared, size
 int leases_take(struct shepherd *s, int fd, bool shared, size_t *ret)
 {
 	struct proc_fd info;
-	char link[60];
+	const char *link;
 
 	if (proc_read_fd(s->pid, fd, &info) < 0 || info.leased || (info.flags & O_ACCMODE) != O_RDONLY)
 		return -EBUSY;
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
+	link = proc_path(s->pid, "fd/%d", fd);
 	*ret = LEASE_NSCD;
 	return shared && holds_cache(s, fd, link) ? 0 : lease_by_path(s, link, shared, ret);
 }

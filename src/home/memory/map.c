@@ -72,9 +72,8 @@ static bool can_be_lent(struct shepherd *s, const uint64_t args[6], size_t *ret_
 	bool shared = (args[3] & MAP_TYPE) != MAP_PRIVATE;
 	bool is_code = (args[2] & PROT_EXEC) || (args[3] & MAP_DENYWRITE); /* The dynamic loader passes that flag. */
 	struct statx st;
-	char path[60];
+	const char *path = proc_path(s->pid, "fd/%d", (int)args[4]);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", s->pid, (int)args[4]);
 	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &st) < 0)
 		return errno == ENOENT; /* the kernel will say EBADF */
 	if (at_home_has_inode(&s->maps, st.stx_ino))
@@ -276,12 +275,11 @@ bool map_outlives_close(const struct deputy *d)
 	int fd = (int)d->call.m.args[0];
 	struct proc_fd info;
 	struct statx st;
-	char path[60];
 
 	if (call_is(&d->call.m) != SYSC_IS_CLOSE || s->shares) /* the mappings of such a deputy end with its execve() */
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", d->t.pid, fd);
-	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO, &st) < 0 ||
+	if (statx(AT_FDCWD, proc_path(d->t.pid, "fd/%d", fd), AT_STATX_DONT_SYNC, STATX_TYPE | STATX_MODE | STATX_INO,
+		  &st) < 0 ||
 	    !S_ISREG(st.stx_mode) || !maps_beyond(&s->maps, st.stx_ino, 0))
 		return false;
 	return proc_read_fd(d->t.pid, fd, &info) < 0 || info.holds_lock ||

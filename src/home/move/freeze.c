@@ -46,10 +46,7 @@
 
 static bool is_thread(const struct shepherd *s, pid_t tid)
 {
-	char path[60];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d", s->pid, tid);
-	return access(path, F_OK) == 0;
+	return access(proc_path(s->pid, "task/%d", tid), F_OK) == 0;
 }
 
 /* A process that clone() has made with another signal than SIGCHLD for its end is announced like a thread. */

@@ -556,10 +556,8 @@ static void each_descriptor(struct shepherd *s, void (*fn)(struct shepherd *s, i
 {
 	_cleanup_closedir_ DIR *dir = NULL;
 	struct dirent *d;
-	char path[40];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", s->pid);
-	dir = opendir(path);
+	dir = opendir(proc_path(s->pid, "fd"));
 	while (dir && (d = readdir(dir))) {
 		if (d->d_name[0] != '.')
 			fn(s, (int)strtol(d->d_name, NULL, 10));

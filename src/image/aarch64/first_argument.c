@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "../../base/file.h"
 #include "../../base/sock.h"
 #include "../../base/threads.h"
@@ -23,10 +24,7 @@
 
 static bool read_task_file(pid_t tid, const char *name, char *text, size_t cap)
 {
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/%s", tid, tid, name);
-	return file_read_small(path, text, cap) > 0;
+	return file_read_small(proc_path(tid, "task/%d/%s", tid, name), text, cap) > 0;
 }
 
 static uint64_t count_sleeps(pid_t tid)
@@ -78,13 +76,14 @@ void stop_note_interrupt(struct tracee *t)
 /* /proc shows it of any task that seems to be in a call: lib/syscall.c. */
 int stop_last_argument(pid_t pid, uint64_t *ret)
 {
-	char path[40], text[256];
+	char text[256];
 	int r = stop_put_call(pid, SYS_getpid), restored;
 
 	if (r < 0)
 		return r;
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", pid);
-	r = file_read_small(path, text, sizeof(text)) > 0 && sscanf(text, "%*d %" SCNx64, ret) == 1 ? 0 : -EIO;
+	r = file_read_small(proc_path(pid, "syscall"), text, sizeof(text)) > 0 && sscanf(text, "%*d %" SCNx64, ret) == 1
+		? 0
+		: -EIO;
 	restored = stop_put_call(pid, REG_NO_CALL);
 	return restored < 0 ? restored : r;
 }
@@ -98,10 +97,10 @@ static bool may_have_timeout(pid_t tid, int fd)
 
 static bool is_epoll(pid_t tid, int fd)
 {
-	char path[60], target[32] = "";
+	char target[32] = "";
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", tid, fd);
-	return readlink(path, target, sizeof(target) - 1) > 0 && !strcmp(target, "anon_inode:[eventpoll]");
+	return readlink(proc_path(tid, "fd/%d", fd), target, sizeof(target) - 1) > 0 &&
+	       !strcmp(target, "anon_inode:[eventpoll]");
 }
 
 static bool is_socket_with_timeout(pid_t tid, int fd)
@@ -117,12 +116,10 @@ static bool is_only_candidate(pid_t tid, const struct stop_glimpse *g)
 	bool (*is_candidate)(pid_t tid, int fd) = polls ? is_epoll : is_socket_with_timeout;
 	_cleanup_closedir_ DIR *dir = NULL;
 	uint64_t first = g->args[0];
-	char path[40];
 
 	if (first > INT32_MAX || !sysc_names((unsigned)g->call, g->args, (int)first) || !is_candidate(tid, (int)first))
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", tid);
-	dir = opendir(path);
+	dir = opendir(proc_path(tid, "fd"));
 	for (const struct dirent *d; dir && (d = readdir(dir));) {
 		int fd = atoi(d->d_name);
 

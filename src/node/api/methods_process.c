@@ -31,11 +31,10 @@
 /* argv with spaces between, or [comm] for one that has none. */
 static json_t *command_of(pid_t pid, const char *comm)
 {
-	char path[40], text[COMMAND_MAX];
+	char text[COMMAND_MAX];
 	ssize_t n, i;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", pid);
-	n = file_read_small(path, text, sizeof(text));
+	n = file_read_small(proc_path(pid, "cmdline"), text, sizeof(text));
 	if (n <= 0) {
 		(void)snprintf(text, sizeof(text), "[%s]", comm);
 		return json_text(text);

@@ -149,11 +149,10 @@ void roster_note(const struct helper *h)
 
 static bool has_our_users(pid_t pid)
 {
-	char path[40], ours[256], its[256];
+	char ours[256], its[256];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/uid_map", pid);
 	return file_read_small("/proc/self/uid_map", ours, sizeof(ours)) >= 0 &&
-	       file_read_small(path, its, sizeof(its)) >= 0 && strcmp(ours, its) == 0;
+	       file_read_small(proc_path(pid, "uid_map"), its, sizeof(its)) >= 0 && strcmp(ours, its) == 0;
 }
 
 /* Neither a set-uid program nor a user namespace passes, should one have got the pid of a shepherd. */

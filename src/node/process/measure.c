@@ -63,12 +63,11 @@ static void read_keys(struct tracked *t, const char *comm)
 {
 	const struct tracked *root = tracked_find(t->node, t->family);
 	uint64_t *keys = t->measured.keys, job[] = {(uint64_t)t->family, root ? root->start_time : 0};
-	char path[40], line[1024];
+	char line[1024];
 	size_t second;
 	ssize_t n;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", t->pid);
-	n = file_read_small(path, line, sizeof(line));
+	n = file_read_small(proc_path(t->pid, "cmdline"), line, sizeof(line));
 	if (n <= 0)
 		return;
 	second = strlen(line) + 1;

@@ -587,14 +587,14 @@ static uint32_t per_mille(uint64_t part_ns, uint64_t whole_ns)
 static bool threads_sum(pid_t pid, uint64_t *ret_run_ns, uint64_t *ret_wait_ns)
 {
 	_cleanup_thread_walk_ struct thread_walk threads = {.pid = pid};
-	char path[64], text[96];
+	char text[96];
 	uint64_t run, wait;
 	pid_t tid;
 
 	*ret_run_ns = *ret_wait_ns = 0;
 	for (unsigned i = 0; i < WAITS_THREADS && (tid = thread_walk_next(&threads)); i++) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/schedstat", pid, tid);
-		if (file_read_small(path, text, sizeof(text)) <= 0 || sample_parse_schedstat(text, &run, &wait) < 0)
+		if (file_read_small(proc_path(pid, "task/%d/schedstat", tid), text, sizeof(text)) <= 0 ||
+		    sample_parse_schedstat(text, &run, &wait) < 0)
 			continue;
 		*ret_run_ns += run;
 		*ret_wait_ns += wait;

@@ -473,11 +473,10 @@ static bool has_fuse(void)
 /* The word after --tree among the launcher's; "" if it has none. False: they cannot be read. */
 static bool find_tree(pid_t launcher, char *ret, size_t cap)
 {
-	char path[48], words[4096];
+	char words[4096];
 	ssize_t n;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", launcher);
-	n = file_read_small(path, words, sizeof(words));
+	n = file_read_small(proc_path(launcher, "cmdline"), words, sizeof(words));
 	*ret = '\0';
 	for (char *p = words; p + sizeof("--tree") < words + (n > 0 ? n : 0); p += strlen(p) + 1)
 		if (!strcmp(p, "--tree"))
@@ -490,11 +489,9 @@ static bool is_tree_mounted(pid_t launcher)
 {
 	const struct mntent *m;
 	unsigned found = 0;
-	char path[48];
 	FILE *mounts;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/mounts", launcher);
-	mounts = setmntent(path, "re");
+	mounts = setmntent(proc_path(launcher, "mounts"), "re");
 	while (mounts && (m = getmntent(mounts)))
 		found += !strcmp(m->mnt_type, "fuse.godwit") && strcmp(basename(m->mnt_dir), "cluster") != 0;
 	if (mounts)

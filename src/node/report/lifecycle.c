@@ -178,12 +178,13 @@ static void add_used(struct life *l, const char *node, uint64_t us)
  * Of one that has ended, the last name stays. */
 static void name_it(struct life *l)
 {
-	char path[40], text[COMMAND_MAX];
+	char text[COMMAND_MAX];
 	char *command;
 	ssize_t n;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", l->pid);
-	n = l->called || !is_running(l->pid, l->start) ? 0 : file_read_small(path, text, sizeof(text));
+	n = l->called || !is_running(l->pid, l->start)
+		? 0
+		: file_read_small(proc_path(l->pid, "cmdline"), text, sizeof(text));
 	for (ssize_t i = 0; i + 1 < n; i++)
 		text[i] = text[i] ? text[i] : ' ';
 	command = n > 0 ? strdup(text) : NULL;
