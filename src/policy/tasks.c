@@ -11,7 +11,8 @@
 
 constexpr unsigned NAMED_MOVES = 5; /* A script or `env` often stands before the program that the user means. */
 constexpr unsigned MODULE_TRIPS = 10; /* The search for a module takes about so many trips for each read of it. */
-constexpr unsigned LULL_FACTOR = 10; /* Large libraries are read so many times more slowly than the first modules. */
+constexpr unsigned LULL_FACTOR =
+    10; /* Later modules may take so many times fewer reads, and less memory, than the first. */
 constexpr uint64_t REFUSED_NS = 20'000 * MS;
 
 static uint64_t hash_of(const struct policy *p, int64_t pid)
@@ -160,16 +161,19 @@ struct policy_io io_since(const struct policy_io *before, const struct policy_io
 }
 
 /* The kernel counts reads, but not the names that a process looks up. A task is taken to load modules if it reads much
- * with no input open, or while it grows by what it reads. */
+ * with no input open, or while it grows by what it reads. A slow machine takes longer for a module and for a trip
+ * alike. */
 static bool loads_modules(const struct policy *p, const struct task *t, const struct policy_task *e, uint64_t cpu_us)
 {
 	struct policy_io io = io_since(&t->last.io, &e->io);
 	bool had_input = t->last.io.reads_files || t->last.io.reads_others;
 	bool has_input = had_input && (io.reads_files || io.reads_others);
-	bool keeps_data = io.reads_others && e->rss > t->counted_rss && (e->rss - t->counted_rss) * 2 >= io.read_bytes;
-	uint64_t lookups_us = io.reads * MODULE_TRIPS * p->par.call_us * (t->is_loading ? LULL_FACTOR : 1);
+	uint64_t tolerance = t->is_loading ? LULL_FACTOR : 1, growth = increase(t->counted_rss, e->rss);
+	bool keeps_data = io.reads_others && growth && growth * 2 * tolerance >= io.read_bytes;
+	uint64_t lookups_us = io.reads * MODULE_TRIPS * p->par.call_us * tolerance;
+	uint64_t standard_us = cpu_us * MIN(p->self.speed, POLICY_SPEED_STANDARD) / POLICY_SPEED_STANDARD;
 
-	return (!has_input || keeps_data) && lookups_us >= cpu_us && task_age_us(t) < setup_us(p);
+	return (!has_input || keeps_data) && lookups_us >= standard_us && task_age_us(t) < setup_us(p);
 }
 
 /* A count covers a quarter of the program's age, so that a pause between two modules does not end the loading.
