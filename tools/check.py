@@ -684,6 +684,7 @@ def gather(run, kind, words):
         tests += apps_tests(run.build)
         tests += variant_tests(run, words, tests)
         tests += valgrind_tests(run.build)
+        tests.append(Test('windows/client', [os.path.join(TOP, 'tools/build-windows-client'), '--check'], BUILD_TIMEOUT))
     return tests
 
 

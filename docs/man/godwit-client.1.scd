@@ -74,7 +74,7 @@ all its descendants end too. That takes 12 s if the client's machine vanishes or
 # WINDOWS
 
 _tools/build-windows-client_ in the sources builds a self-contained 64-bit program. It uses OpenSSL, because Windows' own TLS library has no
-pre-shared keys. The program is tested under Wine 8, except for its console mode, and has never run on real Windows. The client has been
+pre-shared keys. It needs clang 22. Only a build by GCC was tested, under Wine 8 and without its console mode; none has run on real Windows. The client has been
 built only for Linux and Windows.
 
 The Windows client differs in these ways:
