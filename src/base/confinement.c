@@ -97,7 +97,8 @@ static int read_confinement(struct confinement *ret, pid_t pid, uint64_t usual_r
 static const char *difference(const struct confinement *p, const struct confinement *node)
 {
 	bool enforced = strstr(p->profile, "(enforce)") || strstr(p->profile, "(kill)");
-	unsigned own_filters = p->in_view && p->in_pid_namespace; /* A whole-tree view has one: exec/watches.h. */
+	/* A command in a whole-tree view has those of exec/watches.h and exec/kills.h. */
+	unsigned own_filters = p->in_view && p->in_pid_namespace ? 2 : 0;
 
 	if (strcmp(p->uid_map, node->uid_map) != 0)
 		return "a user namespace";

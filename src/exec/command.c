@@ -440,6 +440,8 @@ int command_start(struct executor *x, const struct wire_exec_start *m)
 	if (x->client || x->files_only || command_find(x, m->id) || !m->id || place_from_wire(&s.place, m) < 0 ||
 	    limits_from(s.limits, m->limits) < 0 || wire_str_copy(s.view.top, sizeof(s.view.top), m->top) < 0)
 		return -EPROTO;
+	if (m->used_pids.len == sizeof(s.callers_pids))
+		memcpy(&s.callers_pids, m->used_pids.data, sizeof(s.callers_pids));
 	r = words(m->argv, &argv);
 	if (r == 0)
 		r = words(m->env, &env);

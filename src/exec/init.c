@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/fanotify.h>
 #include <sys/mount.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -30,7 +31,7 @@ constexpr int STEPS_TRIED = 512;
 constexpr double GOLDEN_SECTION = 0.6180339887498949;
 
 struct request {
-	enum { REQUEST_NEXT_PID, REQUEST_WATCH, REQUEST_CHECK_WATCH } what;
+	enum { REQUEST_NEXT_PID, REQUEST_BEGIN, REQUEST_WATCH, REQUEST_CHECK_WATCH } what;
 	int value;
 };
 
@@ -38,6 +39,9 @@ struct services {
 	int last_pid; /* kernel.ns_last_pid */
 	int events; /* a fanotify group, or -1 until one is needed */
 	bool was_read;
+	int far; /* the caller's root in /mfs */
+	int listener; /* of kills.h, or -1 */
+	pid_t first_descendant;
 };
 
 /* ---- init -------------------------------------------------------------------------------------------------------- */
@@ -48,6 +52,22 @@ static int set_next_pid(const struct services *s, pid_t pid)
 	int n = snprintf(text, sizeof(text), "%lld", pid - 1LL);
 
 	return pwrite(s->last_pid, text, (size_t)n, 0) < 0 ? -errno : 0;
+}
+
+static int begin_command(struct services *s, pid_t first_descendant, int listener)
+{
+	cleanup_closep(&s->listener);
+	s->listener = fcntl(listener, F_DUPFD_CLOEXEC, 3);
+	s->first_descendant = first_descendant;
+	return s->listener < 0 ? -errno : set_next_pid(s, first_descendant);
+}
+
+static void answer_kill(const struct services *s)
+{
+	char last[16] = "";
+
+	(void)!pread(s->last_pid, last, sizeof(last) - 1, 0);
+	kills_answer(s->listener, (struct own_pids){s->first_descendant, (pid_t)strtol(last, nullptr, 10)}, s->far);
 }
 
 /* Permission events could refuse the open. But the user may stop init, and could then block any file for everybody. */
@@ -88,6 +108,8 @@ static int answer(struct services *s, const struct request *r, int file)
 	switch (r->what) {
 	case REQUEST_NEXT_PID:
 		return set_next_pid(s, r->value);
+	case REQUEST_BEGIN:
+		return begin_command(s, r->value, file);
 	case REQUEST_WATCH:
 		return watch(s, file);
 	case REQUEST_CHECK_WATCH:
@@ -99,22 +121,25 @@ static int answer(struct services *s, const struct request *r, int file)
 	return -EINVAL;
 }
 
-static void close_all_but(int a, int b)
+static void close_all_but(int a, int b, int c)
 {
-	unsigned low = (unsigned)(a < b ? a : b), high = (unsigned)(a < b ? b : a);
+	int highest = MAX(a, MAX(b, c));
 
-	(void)close_range(3, low - 1, 0);
-	(void)close_range(low + 1, high - 1, 0);
-	(void)close_range(high + 1, ~0U, 0);
+	for (int fd = 3; fd < highest; fd++)
+		if (fd != a && fd != b && fd != c)
+			(void)close(fd);
+	(void)close_range((unsigned)highest + 1, ~0U, 0);
 }
 
-[[noreturn]] static void serve(int socket, int last_pid)
+[[noreturn]] static void serve(int socket, int last_pid, int far)
 {
-	struct services s = {.last_pid = last_pid, .events = -1};
+	struct services s = {.last_pid = last_pid, .events = -1, .far = far, .listener = -1};
 
-	close_all_but(socket, last_pid);
+	close_all_but(socket, last_pid, far);
 	for (;;) {
-		struct pollfd p[] = {{.fd = socket, .events = POLLIN}, {.fd = s.events, .events = POLLIN}};
+		struct pollfd p[] = {{.fd = socket, .events = POLLIN},
+				     {.fd = s.events, .events = POLLIN},
+				     {.fd = s.listener, .events = POLLIN}};
 		_cleanup_close_ int file = -1;
 		struct request r;
 		int result;
@@ -122,6 +147,10 @@ static void close_all_but(int a, int b)
 		(void)poll(p, ARRAY_SIZE(p), -1);
 		if (p[1].revents)
 			kill_readers(&s);
+		if (p[2].revents & POLLIN)
+			answer_kill(&s);
+		else if (p[2].revents)
+			(void)close(take_fd(&s.listener));
 		if (!p[0].revents)
 			continue;
 		if (sock_recv_fd(socket, &r, sizeof(r), &file) != sizeof(r))
@@ -162,7 +191,7 @@ static int copy_submounts(const struct mounts *all, int old_proc)
 	return 0;
 }
 
-/* Returns kernel.ns_last_pid for writing, or -errno. */
+/* Returns kernel.ns_last_pid, or -errno. */
 static int mount_proc(struct init *i, const struct mounts *all)
 {
 	_cleanup_close_ int last_pid = -1;
@@ -170,7 +199,7 @@ static int mount_proc(struct init *i, const struct mounts *all)
 	int r;
 
 	if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) < 0 ||
-	    (last_pid = open("/proc/sys/kernel/ns_last_pid", O_WRONLY | O_CLOEXEC)) < 0)
+	    (last_pid = open("/proc/sys/kernel/ns_last_pid", O_RDWR | O_CLOEXEC)) < 0)
 		return -errno;
 	if (file_read_small("/proc/sys/kernel/pid_max", text, sizeof(text)) <= 0)
 		return -EIO;
@@ -180,7 +209,7 @@ static int mount_proc(struct init *i, const struct mounts *all)
 	return r < 0 ? r : take_fd(&last_pid);
 }
 
-static int start(struct init *i)
+static int start(struct init *i, int far)
 {
 	_cleanup_(mounts_release) struct mounts all = {};
 	_cleanup_close_ int last_pid = -1;
@@ -201,7 +230,7 @@ static int start(struct init *i)
 		return -errno;
 	if (child) {
 		(void)prctl(PR_SET_NAME, INIT_NAME);
-		serve(pair[0], last_pid);
+		serve(pair[0], last_pid, far);
 	}
 	assert(getpid() == KEEPER_PID);
 	(void)close(pair[0]);
@@ -209,9 +238,9 @@ static int start(struct init *i)
 	return 0;
 }
 
-int init_start(struct init *ret, struct err *e)
+int init_start(struct init *ret, int far, struct err *e)
 {
-	int r = start(ret);
+	int r = start(ret, far);
 
 	return r < 0
 		   ? err_reason(e, REASON_DIRECTORY, r,
@@ -246,6 +275,14 @@ pid_t init_pid_on_node(const struct init *i)
 int init_set_next_pid(const struct init *i, pid_t pid)
 {
 	return pid <= KEEPER_PID || pid >= i->pid_max ? -ERANGE : ask(i, (struct request){REQUEST_NEXT_PID, pid}, -1);
+}
+
+int init_begin_command(const struct init *i, const struct used_pids *callers)
+{
+	pid_t first = MAX(init_first_descendant(i, getpid()), INIT_FIRST_FREE);
+	_cleanup_close_ int listener = kills_filter(callers, first, i->pid_max);
+
+	return listener < 0 ? listener : ask(i, (struct request){REQUEST_BEGIN, first}, listener);
 }
 
 /* Returns 0 if the numbers have a common divisor, else the largest quotient in the continued fraction of a / b. */

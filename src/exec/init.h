@@ -5,7 +5,7 @@
  * get pids that those of other commands are far from.
  *
  * Init keeps CAP_SYS_ADMIN for two services to the keeper, which is its child: it sets the next pid, and it watches for
- * readers of a file.
+ * readers of a file. It also answers the calls of kills.h.
  * Promise: everything in the namespace ends with the keeper. Must not: trust the keeper, or hold up another process.
  */
 #ifndef GODWIT_EXEC_INIT_H
@@ -13,6 +13,7 @@
 
 #include <sys/types.h>
 #include "../base/err.h"
+#include "kills.h"
 
 constexpr char INIT_NAME[] = "godwit-view";
 constexpr pid_t INIT_FIRST_FREE = 3; /* Init and the keeper have the pids below. */
@@ -24,8 +25,9 @@ struct init {
 };
 
 /* Makes the namespace and its /proc, in the mount namespace of a view. Returns 0 in a new process there, which takes
- * the caller's place; the caller only waits for its end. After -errno with e, the process should exit. */
-int init_start(struct init *ret, struct err *e) _must_check_;
+ * the caller's place; the caller only waits for its end. far is the caller's root in /mfs. After -errno with e, the
+ * process should exit. */
+int init_start(struct init *ret, int far, struct err *e) _must_check_;
 
 /* Returns the pid by which the node knows this process, or -errno. A child of vfork() may call it. */
 pid_t init_pid_on_node(const struct init *i);
@@ -33,6 +35,10 @@ pid_t init_pid_on_node(const struct init *i);
 /* Makes pid the next one in the namespace. Returns 0, or -errno: -ERANGE if it is not to be had. A child of vfork() may
  * call it. */
 int init_set_next_pid(const struct init *i, pid_t pid) _must_check_;
+
+/* Prepares this process to be the command: sets the pid of its first descendant, and enters the filter of kills.h.
+ * Returns 0 or -errno. A child of vfork() may call it. */
+int init_begin_command(const struct init *i, const struct used_pids *callers) _must_check_;
 
 /* Returns the pid from which the descendants of the command with that pid count on. If pid_max is even, it differs for
  * each command. Commands whose pids are d apart get numbers that are at least pid_max / (10 d) apart, with the usual

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -253,7 +252,7 @@ static int become_command(struct life *k, const struct keeper_start *s, int tty)
 
 	k->main_on_node = init_pid_on_node(&k->init);
 	if (k->init.socket >= 0)
-		r = init_set_next_pid(&k->init, MAX(init_first_descendant(&k->init, getpid()), INIT_FIRST_FREE));
+		r = init_begin_command(&k->init, &s->callers_pids);
 	if (r < 0)
 		return -r;
 	(void)setpgid(0, 0);
@@ -600,7 +599,7 @@ static int enter_view(struct life *k, const struct view *request, struct err *e)
 	k->far = view_enter(v, e);
 	if (k->far < 0 || !v->digest)
 		return k->far < 0 ? k->far : 0;
-	if (init_start(&k->init, e) < 0)
+	if (init_start(&k->init, k->far, e) < 0)
 		return e->code;
 	lead_session(k);
 	return watches_refuse(e);

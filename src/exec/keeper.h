@@ -25,6 +25,7 @@
 #include <sys/types.h>
 #include "../base/err.h"
 #include "exec.h"
+#include "kills.h"
 #include "place.h"
 #include "usage.h"
 #include "view.h"
@@ -38,6 +39,7 @@ struct keeper_start {
 	struct rlimit limits[RLIM_NLIMITS];
 	uint64_t ignored, blocked; /* signals, bit N-1 for N */
 	pid_t pid; /* which it has in a whole-tree view */
+	struct used_pids callers_pids;
 	mode_t mask;
 	int nice;
 	int fd[3]; /* its descriptors 0, 1, 2; -1: closed, or what is below */

@@ -503,16 +503,28 @@ static void read_file(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 	call_ask(c, &m, was_read);
 }
 
-static void ticket_told(void *arg, const struct wire_files_answer *a)
+/* c->size is the size of the result. */
+static void controlled(void *arg, const struct wire_files_answer *a)
 {
 	struct call *c = arg;
 
-	if (a->error || a->data.len != sizeof(struct ticket)) {
+	if (a->error || a->data.len != c->size) {
 		call_fail(c, a->error ? a->error : EIO);
 		return;
 	}
 	(void)fuse_reply_ioctl(c->req, 0, a->data.data, a->data.len);
 	call_free(c);
+}
+
+/* The link is that of the user who asks, not who has opened the file. The path has a confined process refused. */
+static void send_signal(fuse_req_t req, fuse_ino_t ino, const struct files_kill *k)
+{
+	struct wire_files_ask m = {
+	    .what = FILES_KILL, .path = wire_str("/"), .flags = (uint32_t)k->pid, .mode = (uint32_t)k->signo};
+	struct call *c = call_new(req, ino);
+
+	if (c)
+		call_ask(c, &m, controlled);
 }
 
 static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, struct fuse_file_info *fi, unsigned flags,
@@ -525,13 +537,19 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 		holders_found(req, f);
 		return;
 	}
+	if ((unsigned)cmd == FILES_KILL_IOCTL && in_size == sizeof(struct files_kill)) {
+		send_signal(req, ino, in);
+		return;
+	}
 	if ((unsigned)cmd != TICKET_IOCTL || !f || !f->kept) {
 		(void)fuse_reply_err(req, ENOTTY);
 		return;
 	}
 	c = file_call(req, fi);
-	if (c)
-		call_ask(c, &(struct wire_files_ask){.what = FILES_TICKET, .file = f->number}, ticket_told);
+	if (!c)
+		return;
+	c->size = sizeof(struct ticket);
+	call_ask(c, &(struct wire_files_ask){.what = FILES_TICKET, .file = f->number}, controlled);
 }
 
 /* ---- writing ---------------------------------------------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #define GODWIT_FILES_FILES_H
 
 #include <string.h>
+#include <sys/ioctl.h>
 #include "base/hash.h"
 #include "../base/clock.h"
 
@@ -55,8 +56,15 @@ enum files_what {
 	FILES_DROPPED, /* the answer to FILES_WANTED; nothing is answered */
 	FILES_TICKET, /* data: struct ticket, by which a guest on that node reads the file itself */
 	FILES_CHECK, /* value: a number that changes when the answers with FILES_WATCHED have become void */
+	FILES_KILL, /* kill(2) with the pid in flags and the signal in mode */
 	FILES__MAX
 };
+
+/* This ioctl on a file of a node asks for FILES_KILL: exec/kills.h. */
+struct files_kill {
+	int32_t pid, signo;
+};
+#define FILES_KILL_IOCTL _IOW(0xd7, 0x73, struct files_kill)
 
 enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8, FILES_ATIME = 16, FILES_MTIME = 32 };
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */

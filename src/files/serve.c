@@ -66,6 +66,7 @@ static const struct question {
     [FILES_DROPPED] = {.at_once = serving_dropped},
     [FILES_TICKET] = {.at_once = serving_ticket},
     [FILES_CHECK] = {serve_check},
+    [FILES_KILL] = {serve_kill},
 };
 
 struct job {

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -257,6 +258,16 @@ int serve_space(struct scratch *s, struct asked *q)
 	memcpy(s->data, all, sizeof(all));
 	q->a->data = (struct wire_bytes){s->data, sizeof(all)};
 	return 0;
+}
+
+/* The pids 0 and -1 would mean this executor's group, and all of the user's processes. */
+int serve_kill(struct scratch *s, struct asked *q)
+{
+	pid_t pid = (pid_t)q->m->flags;
+
+	if (pid == 0 || pid == -1)
+		return -EINVAL;
+	return kill(pid, (int)q->m->mode) < 0 ? -errno : 0;
 }
 
 /* ---- extended attributes ---------------------------------------------------------------------------------------- */

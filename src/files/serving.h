@@ -98,7 +98,7 @@ typedef int serve_fn(struct scratch *s, struct asked *q);
 
 /* serve_names.c */
 serve_fn serve_look, serve_change, serve_make, serve_remove, serve_rename, serve_link, serve_may, serve_space,
-    serve_get, serve_get_all, serve_set, serve_unset, serve_list;
+    serve_get, serve_get_all, serve_set, serve_unset, serve_list, serve_kill;
 int serving_add_entry(struct scratch *s, struct asked *q, const char *path); /* that of the file, to the answer */
 bool serving_leads_elsewhere(const char *path, bool directory, uint64_t identity); /* or its directory: files.h */
 bool serving_is_behind(const struct asked *q); /* does it concern one of those files? */

@@ -27,6 +27,7 @@
 #include "exec/anywhere.h"
 #include "exec/exec.h"
 #include "exec/far.h"
+#include "exec/kills.h"
 #include "exec/place.h"
 #include "exec/view.h"
 #include "cli/core/out.h"
@@ -255,6 +256,7 @@ static int describe(struct exec_session *s, struct err *e)
 				    .root_ns = s->view ? view_root_time() : 0,
 				    .pid = getpid(),
 				    .top = wire_str(s->far ? s->far : "")};
+	struct used_pids used;
 	struct winsize w;
 	int r;
 
@@ -269,6 +271,10 @@ static int describe(struct exec_session *s, struct err *e)
 	if (r < 0)
 		return r;
 	place_to_wire(&place, &m, entries);
+	if (s->view) {
+		kills_find_used_pids(&used);
+		m.used_pids = (struct wire_bytes){used.blocks, sizeof(used.blocks)};
+	}
 	read_limits(limits);
 	m.limits = (struct wire_bytes){(const uint8_t *)limits, sizeof(limits)};
 	if (s->tty) {

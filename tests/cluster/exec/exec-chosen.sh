@@ -78,6 +78,59 @@ echo covered >"$work/version"
 on n3 mount --bind "$work/version" /proc/version
 is "what covers a part of /proc stays there" covered "$(on -u man n1 godwit exec --from n3 cat /proc/version 2>&1)"
 
+cat >tells <<'END'
+import errno, os, sys
+def tell(call, *arguments):
+    try:
+        call(*arguments)
+    except OSError as error:
+        return errno.errorcode[error.errno]
+    return 'ok'
+if sys.argv[1] == 'pidfd':
+    print(tell(os.pidfd_open, int(sys.argv[2])), tell(os.pidfd_open, os.getpid()))
+else:
+    print(*(tell(os.kill, int(pid), int(sys.argv[1])) for pid in sys.argv[2:]))
+END
+export tells="$python $PWD/tells"
+start foreign n1 sleep 1778
+export foreign=$pid
+is "kill() finds the processes of the caller's node" "ok EPERM ESRCH" \
+	"$(in_dir 'true & wait; $x $tells 0 $$ $foreign $!')"
+is "and other commands" ok "$(in_dir 'godwit exec --from n3 sh -c "echo \$\$ >p; mv p pid; $awaits go" &
+	$awaits pid; $x $tells 0 $(cat pid); : >go; wait')"
+alike "a signal reaches one of them, or a group" 'sleep 1779 & one=$!; setsid sh -c ": >up; exec sleep 1779" & $awaits up
+	$x $tells 15 $one -$!; wait $one 2>/dev/null; echo $?; wait $! 2>/dev/null; echo $?'
+is "also from a detached descendant" ok "$(in_dir '$x sh -c "{ $awaits go; $tells 0 $$ >o; mv o out; } >/dev/null 2>&1 &"
+	: >go; $awaits out; cat out')"
+is "pidfd_open() sends a program to kill()" "ENOSYS ok" "$(in_dir '$x $tells pidfd $$')"
+is "who has left root's rights cannot use them" EPERM \
+	"$(on n1 godwit exec --from n2 setpriv --reuid games "$python" tells 15 "$foreign" 2>&1)"
+on n1 kill "$foreign"
+cat >as-pid <<'END'
+import os, sys
+for _ in range(100):
+    with open('/proc/sys/kernel/ns_last_pid', 'w') as last:
+        last.write(str(int(sys.argv[1]) - 1))
+    child = os.fork()
+    if not child:
+        os.execvp(sys.argv[2], sys.argv[2:]) if os.getpid() == int(sys.argv[1]) else os._exit(0)
+    os.wait()
+    if child == int(sys.argv[1]):
+        break
+END
+echo 'true & wait; echo $!; [ $# = 0 ] || exec $tells 15 $! "$@"' >ends-child
+as_pid() { on n1 "$python" as-pid "$@" </dev/null 2>&1; }
+child=$(as_pid 9000 godwit exec --from n2 sh ends-child)
+for twin in "$child" $((child + 9)); do
+	start "twin$twin" n1 "$python" as-pid "$twin" sleep 1781
+	wait_for "the caller's node uses a pid of the command's descendants" 30 on n1 grep -qx sleep "/proc/$twin/comm"
+done
+is "a signal for a child that has ended goes nowhere, but one for the next pid arrives" "$child ESRCH ok" \
+	"$(as_pid 9000 godwit exec --from n2 sh ends-child $((child + 9)) | xargs)"
+says "so the child's namesake lives" 0 "" on n1 kill "$child"
+is "signals of children do not interrupt kill()" "" "$(in_dir '$x sh -c "for i in \$(seq 200); do sleep 1780 & all=\"\$all \$!\"; done
+	kill -KILL \$all; wait"')"
+
 says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
 says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
 
