@@ -23,7 +23,7 @@ the daemon's user alone. You never start these helpers by hand:
 	are the two ends of *godwit exec*.
 
 *godwit-files*
-	shows the files of all nodes, and the state of the cluster as files.
+	shows the files of all nodes, and the state of the cluster as files. If it is killed, its child *godwit-locks* kills the processes that hold locks on those files.
 
 *godwit-gate*
 	makes a program that writes a file wait until other nodes have stopped reading their copies.

@@ -91,6 +91,7 @@ void file_close(struct tree *t, struct file *f)
 		remote_number_free(f->remote, f->number);
 	closes_follow(t, f, identity);
 	locking_forget_file(f);
+	holders_note(f);
 	loop_remove(take_ptr(f->pause));
 	f->number = 0;
 	file_loose(f);

@@ -194,6 +194,7 @@ void dir_lock_join(struct call *c, bool locked)
 		*d = (struct dir_lock){.tree = c->tree, .holder = c->file, .guard = -1};
 	c->inode->dir_lock = d;
 	c->file->may_lock_dir = true;
+	holders_note(c->file);
 	d->openers++;
 	closes_expect(c->tree, c->file);
 	if (locked || d->holder->remote->state == REMOTE_LOST)

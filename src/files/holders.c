@@ -7,23 +7,40 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 #include "../base/file.h"
 #include "../base/log.h"
+#include "../privilege/own_filter.h"
 #include "caller.h"
 #include "dir_lock.h"
 #include "files.h"
 #include "loss.h"
 #include "tree.h"
 
+constexpr unsigned SURVIVOR_SECONDS = 30;
+constexpr int SERVER_ENDED = SIGUSR1;
+
+/* The survivor shares this memory. Each open file with a lock has a slot with its inode number; a free slot has 0. */
+static struct {
+	pid_t server;
+	size_t used;
+	uint64_t slots[FILES_OPEN_MAX];
+} * locked;
+
 struct search {
 	struct errand errand;
+	void (*examine)(struct search *s, int fds, const char *number, mode_t mode); /* a descriptor of the suspect */
 	struct buf inos; /* uint64_t each */
 	struct buf copies; /* int each. A close() may wait for a holder's write, so all are closed at the end. */
 	_Atomic pid_t suspect;
@@ -34,7 +51,7 @@ static bool is_wanted(const struct search *s, uint64_t ino)
 {
 	const uint64_t *inos = (const uint64_t *)buf_head(&s->inos);
 
-	for (size_t i = 0; i < s->inos.len / sizeof(*inos); i++)
+	for (size_t i = 0; ino && i < s->inos.len / sizeof(*inos); i++)
 		if (inos[i] == ino)
 			return true;
 	return false;
@@ -48,6 +65,16 @@ static bool is_locked(int dir)
 	return fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0;
 }
 
+static void ask_server(struct search *s, int fds, const char *number, mode_t mode)
+{
+	_cleanup_close_ int copy = proc_copy_fd(s->suspect, (int)strtol(number, nullptr, 10));
+
+	if (copy >= 0 && (!S_ISDIR(mode) || is_locked(copy)))
+		(void)ioctl(copy, HOLDERS_IOCTL);
+	if (copy >= 0 && buf_append(&s->copies, &copy, sizeof(copy)) == 0)
+		(void)take_fd(&copy);
+}
+
 static void search_process(struct search *s, pid_t pid)
 {
 	_cleanup_closedir_ DIR *fds = nullptr;
@@ -59,18 +86,10 @@ static void search_process(struct search *s, pid_t pid)
 	fds = opendir(path);
 	s->suspect = pid;
 	s->killed = false;
-	while (fds && !s->killed && (entry = readdir(fds))) {
-		_cleanup_close_ int copy = -1;
-
-		if (statx(dirfd(fds), entry->d_name, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &x) < 0 ||
-		    !is_wanted(s, x.stx_ino))
-			continue;
-		copy = proc_copy_fd(pid, (int)strtol(entry->d_name, nullptr, 10));
-		if (copy >= 0 && (!S_ISDIR(x.stx_mode) || is_locked(copy)))
-			(void)ioctl(copy, HOLDERS_IOCTL);
-		if (copy >= 0 && buf_append(&s->copies, &copy, sizeof(copy)) == 0)
-			(void)take_fd(&copy);
-	}
+	while (fds && !s->killed && (entry = readdir(fds)))
+		if (statx(dirfd(fds), entry->d_name, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &x) == 0 &&
+		    is_wanted(s, x.stx_ino))
+			s->examine(s, dirfd(fds), entry->d_name, x.stx_mode);
 }
 
 /* A holder may fork before it is found, so the search is repeated once. */
@@ -130,6 +149,11 @@ static bool mark(struct file *f)
 	return true;
 }
 
+static uint64_t number_of(const struct inode *i)
+{
+	return files_ino(i->node, i->dev, i->ino);
+}
+
 static void start_search(struct tree *tree, void *const *files, size_t count)
 {
 	struct search *s = calloc(1, sizeof(*s));
@@ -140,13 +164,14 @@ static void start_search(struct tree *tree, void *const *files, size_t count)
 		return;
 	}
 	s->errand = (struct errand){.work = search_all, .done = searched, .arg = s};
+	s->examine = ask_server;
 	buf_init(&s->inos, 0);
 	buf_init(&s->copies, 0);
 	for (size_t n = 0; n < count && !error; n++) {
 		struct file *f = files[n];
 
 		if (mark(f)) {
-			uint64_t ino = files_ino(f->inode->node, f->inode->dev, f->inode->ino);
+			uint64_t ino = number_of(f->inode);
 
 			error = buf_append(&s->inos, &ino, sizeof(ino));
 		}
@@ -165,4 +190,105 @@ void holders_kill(void *tree, struct remote *r)
 void holders_kill_of(struct tree *t, struct file *f)
 {
 	start_search(t, &(void *){f}, 1);
+}
+
+/* ---- the survivor ------------------------------------------------------------------------------------------------ */
+
+void holders_note(struct file *f)
+{
+	bool has_lock = f->inode && (f->flocked || f->owners || f->may_lock_dir);
+	size_t n = 0;
+
+	if (!has_lock && f->slot)
+		*take_ptr(f->slot) = 0;
+	if (!has_lock || f->slot)
+		return;
+	while (n + 1 < ARRAY_SIZE(locked->slots) && locked->slots[n])
+		n++;
+	locked->used = MAX(locked->used, n + 1);
+	f->slot = &locked->slots[n];
+	*f->slot = number_of(f->inode);
+}
+
+void holders_dismiss_survivor()
+{
+	locked->used = 0;
+}
+
+/* Another node on this kernel has the same inode numbers, but its server answers. */
+static void kill_if_cut_off(struct search *s, int fds, const char *number, mode_t mode)
+{
+	char path[PATH_MAX] = "";
+	struct statx x;
+
+	if (statx(fds, number, AT_STATX_FORCE_SYNC, STATX_SIZE, &x) == 0 || errno != ENOTCONN)
+		return;
+	(void)!readlinkat(fds, number, path, sizeof(path) - 1);
+	loss_tell_lock_on(s->errand.tree, path, s->suspect);
+	s->killed = kill(s->suspect, SIGKILL) == 0;
+}
+
+/* This fails the calls that wait for the server. Their processes may hold locks that a search of /proc needs. */
+static void close_fuse_devices()
+{
+	_cleanup_closedir_ DIR *fds = opendir("/proc/self/fd");
+	const struct dirent *entry;
+
+	while (fds && (entry = readdir(fds))) {
+		int fd = (int)strtol(entry->d_name, nullptr, 10);
+
+		if (fd > STDERR_FILENO && S_ISCHR(proc_fd_type(getpid(), fd)))
+			(void)close(fd);
+	}
+}
+
+static void await_end_of_server()
+{
+	siginfo_t info = {};
+	sigset_t set;
+
+	(void)sigfillset(&set);
+	(void)sigdelset(&set, SIGALRM);
+	(void)sigprocmask(SIG_SETMASK, &set, nullptr);
+	(void)prctl(PR_SET_PDEATHSIG, SERVER_ENDED);
+	while (getppid() == locked->server && !(info.si_signo == SERVER_ENDED && info.si_pid == locked->server))
+		(void)sigwaitinfo(&set, &info);
+}
+
+[[noreturn]] static void survive(const char *run)
+{
+	static struct tree tree;
+	struct search s = {.errand = {.arg = &s, .tree = &tree}, .examine = kill_if_cut_off};
+	struct err e = {};
+
+	(void)prctl(PR_SET_NAME, "godwit-locks");
+	if (own_filter_enter(OWN_FILES, &e) < 0) /* The server fails in the same way. */
+		_exit(1);
+	await_end_of_server();
+	(void)alarm(SURVIVOR_SECONDS);
+	close_fuse_devices();
+	tree.run = run;
+	buf_init(&s.inos, 0);
+	if (!locked->used)
+		_exit(0);
+	if (loop_new(&tree.loop) < 0 || buf_append(&s.inos, locked->slots, locked->used * sizeof(*locked->slots)) < 0 ||
+	    search_all(&s.errand) < 0)
+		log_warn("the holders of locks that have ended cannot be found");
+	loss_await_daemon(&tree);
+	_exit(0);
+}
+
+int holders_start_survivor(const char *run, struct err *e)
+{
+	long pid = -1;
+
+	locked = mmap(nullptr, sizeof(*locked), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1,
+		      0);
+	if (locked != MAP_FAILED) {
+		locked->server = getpid();
+		pid = syscall(SYS_clone, CLONE_FILES | SIGCHLD, nullptr, nullptr, nullptr, 0);
+	}
+	if (pid == 0)
+		survive(run);
+	return pid < 0 ? err_set(e, -errno, "no process can be started: %s", strerror(errno)) : 0;
 }

@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include "../base/clock.h"
 #include "files.h"
+#include "holders.h"
 #include "tree.h"
 
 #define LOCK_AGAIN_NS (5 * NSEC_PER_MSEC) /* for who waits for a lock; then ever later */
@@ -107,6 +108,7 @@ static void lock_told(void *arg, const struct wire_files_answer *a)
 	struct call *c = arg;
 
 	note_locks(c, a);
+	holders_note(c->file);
 	if (a->error != -EAGAIN || !c->size) {
 		fuse_req_interrupt_func(c->req, NULL, NULL);
 		if (!a->error && !unlocks(&c->lock))

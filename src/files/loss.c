@@ -16,6 +16,8 @@
 #define ANCESTORS_MOST 256
 #define PATH_SHOWN 160 /* of its end */
 
+static unsigned unanswered; /* reports to the daemon */
+
 /* The first number of that line. 0: the process is gone, or cannot be seen from here. */
 static long status_of(pid_t thread, const char *key)
 {
@@ -63,6 +65,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 {
 	struct call *c = arg;
 
+	unanswered--;
 	if (!reply)
 		log_some(LOG_WARN_, "godwitd cannot be told of lost writes: %s", e->text);
 	if (c)
@@ -76,6 +79,7 @@ static void tell(struct tree *t, struct call *c, uid_t uid, pid_t pid, char *nam
 
 	log_some(LOG_WARN_, "%s", loss->text);
 	leave_notes(t->run, pid, loss);
+	unanswered++;
 	if (!ask_daemon(t->loop, t->run, 0, "WritesLost",
 			json_pack("{s:i, s:I, s:I, s:I, s:o, s:o}", "pid", pid, "parent",
 				  (json_int_t)status_of(pid, "PPid"), "session", (json_int_t)status_of(pid, "NSsid"),
@@ -85,15 +89,29 @@ static void tell(struct tree *t, struct call *c, uid_t uid, pid_t pid, char *nam
 		told(c, NULL, &e);
 }
 
-void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid)
+void loss_await_daemon(struct tree *t)
 {
-	char name[64], what[300];
+	while (unanswered && loop_once(t->loop, -1) >= 0)
+		;
+}
+
+void loss_tell_lock_on(struct tree *t, char *what, pid_t pid)
+{
+	char name[64];
 	struct err loss = {0};
 
 	name_of(pid, name, sizeof(name));
-	describe(f, what, sizeof(what));
+	text_defuse(what);
 	(void)err_set(&loss, -ENOLCK, "%s (process %d) is killed, because it has lost its lock on %s", name, pid, what);
-	tell(t, NULL, f->remote->uid, pid, name, &loss);
+	tell(t, NULL, (uid_t)status_of(pid, "Uid"), pid, name, &loss);
+}
+
+void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid)
+{
+	char what[300];
+
+	describe(f, what, sizeof(what));
+	loss_tell_lock_on(t, what, pid);
 }
 
 void loss_tell(struct call *c)

@@ -14,6 +14,7 @@
 #include "../base/prompt.h"
 #include "../privilege/own_filter.h"
 #include "../privilege/rights.h"
+#include "holders.h"
 #include "state.h"
 #include "tree.h"
 
@@ -89,7 +90,8 @@ int main(int argc, char **argv)
 		log_error("its capabilities cannot be dropped");
 		return 1;
 	}
-	if (wait_for_turn(argv[2], &e) < 0 || serve(argv[2], argv[4], &e) < 0) {
+	if (wait_for_turn(argv[2], &e) < 0 || holders_start_survivor(argv[2], &e) < 0 ||
+	    serve(argv[2], argv[4], &e) < 0) {
 		log_error("%s", e.text);
 		return 1;
 	}

@@ -134,6 +134,7 @@ void tree_close(struct tree *t)
 		holders_kill(t, r);
 	while (t->errands.list && clock_mono_ns() < deadline && loop_once(t->loop, 100) >= 0)
 		;
+	holders_dismiss_survivor();
 	closes_end(t);
 	mount_close(&t->mount);
 	submounts_close(t);

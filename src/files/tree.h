@@ -77,6 +77,7 @@ struct file {
 	struct lock_owner *owners; /* who have record locks by it */
 	bool may_lock_dir; /* dir_lock.h */
 	bool lock_is_lost; /* holders.h */
+	uint64_t *slot; /* by which the survivor of holders.h knows of its lock, or nullptr */
 	struct closes_bar *bar; /* or NULL */
 	bool awaited; /* its close: closes.h */
 	bool is_copy; /* it was opened by a kept answer (recall.h), and its node is not known to have it open */

@@ -125,6 +125,35 @@ while True: os.write(free.fileno(), b"."), select.select([], [], [], 0.1)' "$far
 }
 aside too_long
 
+server_killed() {
+	begin
+	mkdir "$work/dir"
+	start shell n1 -u games sh -c 'exec 9>"$1/script" && flock 9 && exec sleep 600' sh "$far"
+	shell=$pid
+	start directory n1 flock "$far/dir" sleep 600
+	start part n1 "$python" -IS -c 'import fcntl, signal, sys
+held = open(sys.argv[1] + "/record", "w")
+fcntl.lockf(held, fcntl.LOCK_EX)
+print("ready", flush=True)
+signal.pause()' "$far"
+	start idle n1 sh -c 'exec 9>"$1/free" && flock 9 && flock -u 9 && echo ready && exec sleep 600' sh "$far"
+	idle=$pid
+	wait_for "processes have locks" 30 on n2 sh -c 'cd "$1" && test -s idle/out -a -e script &&
+		! flock -n script true && ! flock -n dir true' sh "$work"
+	wait_for "also on a record" 30 test -s "$work/part/out"
+	on n1 sh -c 'kill -STOP $(pgrep -x godwit-locks); kill -KILL $(pgrep -x godwit-files)'
+	wait_for "the server is killed" 30 on n1 sh -c '! pgrep -x -r R,S,D godwit-files'
+	says "the locks last as long as their holders" 1 "" on n2 flock -w 1 "$work/script" true
+	on n1 sh -c 'kill -CONT $(pgrep -x godwit-locks)'
+	wait_for "then they end" 30 on n2 flock -n "$work/script" true
+	has "which is reported" "it has lost its lock on" "$(on n1 godwit log "$shell")"
+	for name in part shell directory; do has_ended "the holder $name ends" $name; done
+	is "by SIGKILL" "137 137 137" "$(cat "$work"/{part,shell,directory}/status | xargs)"
+	wait_for "the files are there again" 60 on n1 test -e "$far/script"
+	says "who has given a lock up lives on" 0 "" on n1 kill "$idle"
+}
+aside server_killed
+
 slow_disk() {
 	local server
 	command -v bindfs >/dev/null || { echo "skipped: there is no bindfs to be a slow disk"; return; }
