@@ -5,6 +5,7 @@
  */
 #include "host_memory.h"
 
+#include <errno.h>
 #include "internal.h"
 
 constexpr unsigned SPILL_PERCENT = 6;
@@ -41,34 +42,57 @@ static uint64_t growth_of(const struct policy_guest *g)
 	return g->bytes > g->earlier_bytes + GROWTH_LEAST ? g->bytes - g->earlier_bytes : 0;
 }
 
-/* Returns the guest that has grown most, which may be leaving already, unless the host's own processes take more. */
-static struct policy_guest *find_cause(const struct policy_host *host, struct policy_guest *guests, size_t n)
+/* A waiting guest that finds no place in the list is reported again at the next look. One that grows does find one. */
+int host_note_guest(struct policy *p, const struct policy_guest *reported)
 {
-	struct policy_guest *cause = nullptr;
+	struct guest_survey *all = &p->plan.guests;
+	struct policy_guest g = *reported;
 
-	for (struct policy_guest *g = guests; g < guests + n; g++)
-		if (growth_of(g) > (cause ? growth_of(cause) : host->growth))
-			cause = g;
-	return cause;
+	if (!g.pid || g.bytes > BYTES_MAX || g.earlier_bytes > BYTES_MAX)
+		return -EINVAL;
+	if (growth_of(&g) > growth_of(&all->fastest))
+		all->fastest = g;
+	if (g.is_leaving) {
+		all->leaving_bytes = MIN(all->leaving_bytes + g.bytes, BYTES_MAX);
+		return 0;
+	}
+	if (!all->largest.pid || g.bytes > all->largest.bytes)
+		all->largest = g;
+	if (g.waits && all->n_waiting < WAITING_GUESTS_MAX)
+		all->waiting[all->n_waiting++] = g;
+	else if (g.waits && growth_of(&g))
+		all->waiting[WAITING_GUESTS_MAX - 1] = g;
+	return 0;
 }
 
-void policy_host_evict(const struct policy_host *host, struct policy_guest *guests, size_t n)
+static void evict(const struct policy_guest *g, struct policy_actions *ret)
 {
-	struct policy_guest *cause = find_cause(host, guests, n), *largest = nullptr;
-	uint64_t mark = policy_host_mark(host), missing = mark - MIN(mark, host->free), going = 0;
-	bool is_explained = cause || host->is_being_freed;
+	struct policy_action *a = action_add(ret, POLICY_DO_EVICT);
+
+	assert(a && !g->is_leaving);
+	a->job.pid = g->pid;
+	a->job.value = (int64_t)g->bytes;
+}
+
+/* The guest that has grown most is the cause, even if it is leaving already, unless the host's own processes take more.
+ */
+void host_relieve(struct policy *p, const struct policy_host *host, struct policy_actions *ret)
+{
+	const struct guest_survey *all = &p->plan.guests;
+	bool has_cause = growth_of(&all->fastest) > host->growth, is_explained = has_cause || host->is_being_freed;
+	const struct policy_guest *first = has_cause && !all->fastest.is_leaving ? &all->fastest : &all->largest;
+	uint64_t mark = policy_host_mark(host), missing = mark - MIN(mark, host->free);
+	bool first_leaves;
 
 	if (host->is_at_bound)
 		missing = MAX(missing, part_of(host, MARK_PERCENT, MARK_LEAST));
-	for (struct policy_guest *g = guests; g < guests + n; g++) {
-		g->is_evicted = host->is_at_bound && g->waits && !g->is_leaving && (!is_explained || growth_of(g));
-		if (g->is_leaving)
-			going += g->bytes;
-		else if (!largest || g->bytes > largest->bytes)
-			largest = g;
-	}
-	if (largest && going < missing && !host->is_being_freed)
-		(cause && !cause->is_leaving ? cause : largest)->is_evicted = true;
+	first_leaves = first->pid && all->leaving_bytes < missing && !host->is_being_freed;
+	if (first_leaves)
+		evict(first, ret);
+	for (const struct policy_guest *g = all->waiting; g < all->waiting + all->n_waiting; g++)
+		if (host->is_at_bound && (!is_explained || growth_of(g)) && !(first_leaves && g->pid == first->pid))
+			evict(g, ret);
+	p->plan.guests = (struct guest_survey){0};
 }
 
 /* Guests that spill share what is free, but each of them gives back all that is missing. */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What a host does as its memory runs out. The daemon asks between two samples, as often as the kernel wakes it, so
- * these functions keep no state and get fresh figures. All sizes are bytes.
+ * What a host does as its memory runs out. The daemon asks between two samples, as often as the kernel wakes it, and
+ * gives fresh figures each time. Below the mark or at the bound, it sends GUEST for each guest and then SHORTAGE, which
+ * the planner answers with EVICT. All sizes are bytes.
  *
  *   free memory of the host, in percent of all:
  *   below 6   a guest that spills gives back memory        (its budget; at least 48 MiB)
@@ -13,7 +14,6 @@
 #ifndef GODWIT_POLICY_HOST_MEMORY_H
 #define GODWIT_POLICY_HOST_MEMORY_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 struct policy_host {
@@ -24,16 +24,14 @@ struct policy_host {
 };
 
 struct policy_guest {
+	int64_t pid; /* This is any number but 0 by which the daemon finds the guest again. */
 	uint64_t bytes, earlier_bytes; /* now, and some seconds ago */
 	bool is_leaving;
 	bool waits; /* at the bound */
-	bool is_evicted; /* This is the answer. */
 };
 
 uint64_t policy_host_mark(const struct policy_host *host);
 uint64_t policy_host_bound(const struct policy_host *host, uint64_t used_by_guests);
-/* Chooses the guests that are to be sent home now. */
-void policy_host_evict(const struct policy_host *host, struct policy_guest *guests, size_t n);
 /* Returns the memory that one of `sharers` guests that spill may keep. `most` is its administrator's limit. */
 uint64_t policy_spill_budget(const struct policy_host *host, uint64_t has, uint64_t most, uint64_t sharers);
 

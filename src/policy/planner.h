@@ -194,6 +194,18 @@ struct grant {
 	uint32_t cpus_milli;
 };
 
+/* ---- guests ---- */
+
+constexpr unsigned WAITING_GUESTS_MAX = POLICY_ACTIONS_MAX - 1;
+
+/* What the GUEST events since the last SHORTAGE have shown. A pid of 0 means that there is no such guest. */
+struct guest_survey {
+	struct policy_guest fastest, largest; /* The second is not leaving. */
+	uint64_t leaving_bytes;
+	struct policy_guest waiting[WAITING_GUESTS_MAX];
+	unsigned n_waiting;
+};
+
 struct planner {
 	struct table tasks, jobs, grants;
 	struct task *task;
@@ -217,6 +229,7 @@ struct planner {
 	uint64_t crowded_ns; /* since when tasks have waited for a processor here, or 0 */
 	uint64_t idle_us, idle_until_ns; /* processor time that this node has left unused until then */
 	unsigned away, about_to_leave;
+	struct guest_survey guests;
 };
 
 /* programs.c */
@@ -305,6 +318,10 @@ bool ledger_drives_out(const struct policy *p, const struct job *j); /* Home has
 int grant_request(struct policy *p, const struct policy_reservation *r, struct policy_actions *ret);
 const struct grant *grant_find(const struct policy *p, const char *home, int64_t job);
 void grants_expire(struct policy *p);
+
+/* host_memory.c */
+int host_note_guest(struct policy *p, const struct policy_guest *reported);
+void host_relieve(struct policy *p, const struct policy_host *host, struct policy_actions *ret);
 
 /* queue.c */
 /* Considers either the urgent jobs, which are paused or which others wait for, or the rest. */

@@ -355,6 +355,11 @@ static int dispatch(struct policy *p, const struct policy_event *ev, struct poli
 		return proc_note_misfit(p, &ev->misfit.id, node_find(p, ev->misfit.name), ev->type == POLICY_EV_BARRED);
 	case POLICY_EV_LEAVE:
 		return leave(p);
+	case POLICY_EV_GUEST:
+		return host_note_guest(p, &ev->resident);
+	case POLICY_EV_SHORTAGE:
+		host_relieve(p, &ev->host, ret);
+		return 0;
 	default:
 		return dispatch_home(p, ev, ret);
 	}

@@ -22,6 +22,7 @@
 #include <stdint.h>
 #include "../base/cleanup.h"
 #include "home.h"
+#include "host_memory.h"
 
 #define POLICY_VERSION_MAX 32
 #define POLICY_WINDOW_MAX 256
@@ -163,6 +164,8 @@ enum policy_event_type {
 	POLICY_EV_MOVE_TIME, /* move_time: a move from home to that host has succeeded */
 	POLICY_EV_CHECKPOINT, /* checkpoint */
 	POLICY_EV_GROUP, /* group */
+	POLICY_EV_GUEST, /* resident: each guest, before SHORTAGE */
+	POLICY_EV_SHORTAGE, /* host: its memory is running out -> EVICT */
 	POLICY_EV__MAX
 };
 
@@ -278,6 +281,8 @@ struct policy_event {
 		struct policy_reservation reservation;
 		struct policy_return ret;
 		struct policy_group group;
+		struct policy_guest resident;
+		struct policy_host host;
 		struct policy_remote_reads reads;
 		struct policy_program program;
 		struct {
@@ -310,6 +315,7 @@ enum policy_action_type {
 	POLICY_DO_PAUSE, /* job: of one task at home, which is to pause if the value is 1, and to go on if it is 0 */
 	POLICY_DO_CHECKPOINT, /* job: of one task, whose checkpoint may travel now */
 	POLICY_DO_RELEASE, /* job: of one task at home, which `godwit auto` is to let go */
+	POLICY_DO_EVICT, /* job: of one guest, which is to stop at once and leave; the value is its size */
 	POLICY_DO__MAX
 };
 

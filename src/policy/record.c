@@ -415,6 +415,20 @@ static void over_event(struct tape *t, struct policy_event *ev)
 		NUMBER(t, ev->group.away_bytes);
 		NUMBER(t, ev->group.room);
 		break;
+	case POLICY_EV_GUEST:
+		NUMBER(t, ev->resident.pid);
+		NUMBER(t, ev->resident.bytes);
+		NUMBER(t, ev->resident.earlier_bytes);
+		flag(t, &ev->resident.is_leaving);
+		flag(t, &ev->resident.waits);
+		break;
+	case POLICY_EV_SHORTAGE:
+		NUMBER(t, ev->host.total);
+		NUMBER(t, ev->host.free);
+		NUMBER(t, ev->host.growth);
+		flag(t, &ev->host.is_at_bound);
+		flag(t, &ev->host.is_being_freed);
+		break;
 	case POLICY_EV_CHECKPOINT:
 		NUMBER(t, ev->checkpoint.pid);
 		flag(t, &ev->checkpoint.is_wanted);
@@ -474,6 +488,7 @@ static void over_action(struct tape *t, struct policy_action *a)
 	case POLICY_DO_PAUSE:
 	case POLICY_DO_CHECKPOINT:
 	case POLICY_DO_RELEASE:
+	case POLICY_DO_EVICT:
 		NUMBER(t, a->job.pid);
 		NUMBER(t, a->job.why);
 		NUMBER(t, a->job.value);

@@ -155,6 +155,7 @@ void daemon_restart(struct sim *s, uint32_t node)
 		}
 	}
 	home_restart(s, node);
+	host_look_at(s, node, s->now);
 }
 
 /* ---- once a second ------------------------------------------------------------------------------------------- */
@@ -266,6 +267,8 @@ static void do_move(struct sim *s, uint32_t node, const struct policy_action *a)
 
 	if (may_move && home_uses_disk(s, job, a))
 		return;
+	if (may_move && a->move.home && a->move.motive == POLICY_MEMORY)
+		to = home_find_place(s, job, POLICY_RETURN_ELSEWHERE);
 	j->is_known_confined |= j->is_confined && to == NOBODY;
 	if (may_move && to != NOBODY && (to != j->node || is_thawed))
 		order_move(s, job, node, to, a);
@@ -331,6 +334,7 @@ void on_second(struct sim *s, uint32_t node, uint32_t run)
 	daemon_tell_gone(s, node);
 	sample(s, node, dt);
 	home_second(s, node, dt);
+	host_second(s, node);
 	for (i = 0; i < n->n_jobs; i++)
 		measure(s, node, n->jobs[i], dt);
 	n->sampled_ns = s->now;

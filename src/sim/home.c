@@ -327,8 +327,14 @@ void on_disk_done(struct sim *s, uint32_t job, bool freezes)
 	if (j->state >= JOB_ENDED || !s->nodes[j->home].policy)
 		return;
 	if (freezes) {
+		uint32_t host = j->node;
+
 		job_remove(s, job);
 		j->state = JOB_ON_DISK;
+		j->node = j->home;
+		j->is_evicted = false;
+		if (host != j->home)
+			daemon_guest_gone(s, host, job, j->mig);
 	} else {
 		job_put(s, job, j->home);
 	}
@@ -351,6 +357,36 @@ bool home_uses_disk(struct sim *s, uint32_t job, const struct policy_action *a)
 	j->asking = true;
 	put(s, s->now + ns_of(seconds), (struct event){.type = EV_DISK, .a = job, .b = freezes});
 	return true;
+}
+
+uint32_t home_find_place(struct sim *s, uint32_t job, enum policy_return_op op)
+{
+	const struct job *j = &s->jobs[job];
+	struct policy_event ev = {.type = POLICY_EV_RETURN, .ret = {POLICY_RETURN_RESERVE, own_id(job).pid, j->rss}};
+
+	home_tell_memory(s, j->home);
+	step(s, j->home, &ev, &s->spare);
+	if (!s->spare.n || s->spare.a[0].admit.accept)
+		return j->home;
+	ev.ret.op = op;
+	step(s, j->home, &ev, &s->spare);
+	return node_of(s, s->spare.a[0].place.to);
+}
+
+/* If a move of the guest is under way, this is called again when that has failed. */
+void home_take_evicted(struct sim *s, uint32_t job, enum policy_return_op op)
+{
+	const struct job *j = &s->jobs[job];
+	uint32_t to;
+
+	if (!j->is_evicted || j->asking || j->state != JOB_RUNS)
+		return;
+	home_report(s, job);
+	to = home_find_place(s, job, op);
+	if (to != NOBODY)
+		order_move(s, job, j->home, to, &(struct policy_action){.move.motive = POLICY_MEMORY});
+	else
+		(void)home_uses_disk(s, job, &(struct policy_action){.move.motive = POLICY_FREEZE});
 }
 
 void home_act(struct sim *s, uint32_t node, const struct policy_action *a)

@@ -49,6 +49,7 @@ enum event_type {
 	EV_TURN, /* a: job; b: 1 if it starts, 0 if it is refused */
 	EV_PAUSE, /* a: job; b: 1 to pause it, 0 to let it go on */
 	EV_DISK, /* a: job; b: 1 if it has been frozen, 0 if it has been thawed */
+	EV_MEMORY, /* a: host, which looks at its memory */
 };
 
 struct event {
@@ -84,8 +85,10 @@ struct job {
 	uint32_t tasks, parallel, started_tasks, ended_tasks; /* of a root, which starts them after its own work */
 	uint32_t threads, declared_cpus;
 	uint64_t declared_bytes, full_rss;
+	uint64_t earlier_rss; /* of a guest, some seconds ago */
 	double growth; /* bytes for each second of work, until it has full_rss */
 	bool waits, is_confined, is_known_confined, is_paused, is_known;
+	bool is_evicted; /* Its host has stopped it, and it has yet to leave. */
 	bool is_hidden; /* Home cannot count its calls. */
 	enum policy_arrival arrival;
 	double lost_s, away_work, charged_work; /* on hosts; for the last, home has paid */
@@ -107,6 +110,7 @@ struct node {
 	uint32_t cpus_milli, speed, run; /* run: counts its lives */
 	double one, cap; /* speed of one CPU and of all, 1 = standard */
 	uint64_t mem_total, mem_used;
+	uint64_t arriving_bytes, bound_bytes, memory_look_ns; /* See host.c. */
 	uint32_t *jobs, n_jobs, cap_jobs, expected; /* expected: jobs of static strategies on their way */
 	uint32_t generation;
 	uint64_t last_ns, sampled_ns, phase_ns, stepped_ns; /* stepped: last event that the policy was given */
@@ -136,7 +140,7 @@ struct message {
 };
 
 struct offer {
-	uint64_t mig, began_ns;
+	uint64_t mig, began_ns, bytes;
 	uint32_t job, from, to, from_run, to_run;
 	uint32_t orderer, orderer_run; /* the node whose planner has ordered the move */
 	enum policy_motive motive;
@@ -146,8 +150,9 @@ struct offer {
 
 struct tally {
 	uint64_t ended, lost, placed, moves, wasted, refused, failed, bytes, suspicions, deaths, looks;
-	uint64_t not_started;
+	uint64_t not_started, evicted;
 	double fullest; /* part of its memory that any node has used */
+	double fullest_host; /* the same for its guests alone */
 	uint64_t waste_ns, wasting_ns; /* see on_look() */
 	uint64_t well_suspected, seen_dead;
 	double first_s, half_s, all_s, buried_s; /* sums over the seen_dead deaths */
@@ -191,7 +196,7 @@ static inline double number(const struct sim_value *v)
 void job_drop(struct sim *s, uint32_t job, enum job_state state); /* with all its tasks, and its root */
 static inline bool job_computes(const struct job *j)
 {
-	return j->state == JOB_RUNS && !j->is_paused && !j->started_tasks;
+	return j->state == JOB_RUNS && !j->is_paused && !j->is_evicted && !j->started_tasks;
 }
 
 /* jobs.c: everything that is drawn before the run */
@@ -231,11 +236,20 @@ void home_schedule(struct sim *s, uint32_t node); /* after each step */
 void home_restart(struct sim *s, uint32_t node);
 void home_act(struct sim *s, uint32_t node, const struct policy_action *a);
 bool home_uses_disk(struct sim *s, uint32_t job, const struct policy_action *a); /* true: it has begun such a move */
+/* Returns the node to which a guest that must leave its host is to go, or NOBODY. `op` starts or continues the search.
+ */
+uint32_t home_find_place(struct sim *s, uint32_t job, enum policy_return_op op);
+void home_take_evicted(struct sim *s, uint32_t job, enum policy_return_op op);
 void on_round(struct sim *s, uint32_t node, uint32_t run);
 void on_reservation(struct sim *s, uint32_t node, struct policy_reservation *r, bool is_answer);
 void on_turn(struct sim *s, uint32_t job, bool starts);
 void on_pause(struct sim *s, uint32_t job, bool is_paused);
 void on_disk_done(struct sim *s, uint32_t job, bool freezes);
+
+/* host.c: what a daemon does about the memory of its guests */
+void host_second(struct sim *s, uint32_t node);
+void host_look_at(struct sim *s, uint32_t node, uint64_t ns); /* at that time or sooner */
+void on_memory_look(struct sim *s, uint32_t node);
 
 /* notices.c: who holds whom for gone */
 void notices_begin(struct sim *s, uint32_t node); /* it dies */

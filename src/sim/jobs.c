@@ -54,7 +54,7 @@ static void node_make(struct node *n, uint32_t i, const struct sim_section_nodes
 
 	n->cpus_milli = (uint32_t)(cpus * 1000 + 0.5);
 	n->speed = (uint32_t)(speed + 0.5);
-	n->mem_total = (uint64_t)memory;
+	n->mem_total = n->bound_bytes = (uint64_t)memory;
 	n->up = true;
 	n->first_own = NOBODY;
 	n->phase_ns = luck_next(l) % SECOND;

@@ -316,12 +316,16 @@ void on_answer(struct sim *s, struct offer *o)
 		if (o->accepted)
 			guest_done(s, o, false);
 		move_done(s, o, false, there && o->from == j->home && !o->accepted);
+		home_take_evicted(s, o->job, POLICY_RETURN_NEXT);
 		free(o);
 		return;
 	}
 	if (j->state == JOB_RUNS)
 		job_freeze(s, o->job, true);
 	o->began_ns = s->now;
+	o->bytes = o->returning ? 0 : j->rss;
+	s->nodes[o->to].arriving_bytes += o->bytes;
+	host_look_at(s, o->to, s->now);
 	put(s, arrival_ns(s, j), (struct event){.type = EV_CAME, .p = o});
 }
 
@@ -362,8 +366,10 @@ static void arrive(struct sim *s, struct offer *o)
 	if (j->state != JOB_ON_DISK)
 		job_remove(s, o->job);
 	node_charge(s, j->home, us / 2 * 1e-6);
-	j->is_paused = false;
+	j->is_paused = j->is_evicted = false;
+	j->earlier_rss = j->rss;
 	job_put(s, o->job, o->to);
+	host_look_at(s, o->to, s->now);
 	j->came_ns = s->now;
 	j->mig = o->mig;
 	j->arrival = is_for_speed(o->motive) || o->motive == POLICY_STAND_IN ? POLICY_ARRIVED_FOR_SPEED
@@ -385,6 +391,7 @@ void on_came(struct sim *s, struct offer *o)
 	struct job *j = &s->jobs[o->job];
 
 	j->asking = false;
+	s->nodes[o->to].arriving_bytes -= o->bytes;
 	if (j->state >= JOB_ENDED) { /* lost meanwhile, with its home or its source */
 		guest_done(s, o, false);
 		move_done(s, o, false, false);
@@ -393,6 +400,7 @@ void on_came(struct sim *s, struct offer *o)
 		if (j->state == JOB_FROZEN)
 			job_freeze(s, o->job, false);
 		move_done(s, o, false, o->from == j->home);
+		home_take_evicted(s, o->job, POLICY_RETURN_NEXT);
 	} else {
 		arrive(s, o);
 	}

@@ -58,6 +58,8 @@ static const char *const event_words[POLICY_EV__MAX] = {
     [POLICY_EV_MOVE_TIME] = "time of a move",
     [POLICY_EV_CHECKPOINT] = "checkpoint",
     [POLICY_EV_GROUP] = "control group",
+    [POLICY_EV_GUEST] = "guest",
+    [POLICY_EV_SHORTAGE] = "shortage",
 };
 
 static const char *const action_words[POLICY_DO__MAX] = {
@@ -76,6 +78,7 @@ static const char *const action_words[POLICY_DO__MAX] = {
     [POLICY_DO_PAUSE] = "pause or resume process",
     [POLICY_DO_CHECKPOINT] = "checkpoint process",
     [POLICY_DO_RELEASE] = "let go of process",
+    [POLICY_DO_EVICT] = "evict the guest of agent",
 };
 
 /* A name from a recording may hold anything; only what a name may be is shown. */

@@ -175,6 +175,8 @@ static int jobs_result(const struct sim *s, struct sim_result *r)
 	}
 	r->not_started = (double)s->tally.not_started;
 	r->fullest = s->tally.fullest * 100;
+	r->fullest_host = s->tally.fullest_host * 100;
+	r->evicted = (double)s->tally.evicted;
 	r->idle_s = (double)s->tally.waste_ns * 1e-9;
 	qsort(r->slowdowns, r->n_slowdowns, sizeof(*r->slowdowns), by_size);
 	for (i = 0; i < s->n; i++)

@@ -160,6 +160,9 @@ static void happen(struct sim *s, const struct event *e)
 	case EV_DISK:
 		on_disk_done(s, e->a, e->b);
 		break;
+	case EV_MEMORY:
+		on_memory_look(s, e->a);
+		break;
 	case EV_LOOK:
 		on_look(s);
 		break;

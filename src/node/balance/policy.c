@@ -283,6 +283,9 @@ static void do_action(struct node *n, const struct policy_action *a)
 	case POLICY_DO_RELEASE:
 		orders_release(n, a);
 		break;
+	case POLICY_DO_EVICT:
+		guest_memory_evict(n, a);
+		break;
 	case POLICY_DO_CHECKPOINT:
 		safety_give_turn(n, (pid_t)a->job.pid);
 		break;

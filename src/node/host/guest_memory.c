@@ -33,10 +33,10 @@
 #include "guest_memory.h"
 #include "node/move/helpers.h"
 #include "memcg_event.h"
+#include "node/balance/policy.h"
 #include "node/core/node.h"
 #include "policy/host_memory.h"
 
-#define GUESTS_MOST 4096 /* among which one is chosen to leave */
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
 #define FASTEST (1ULL << 30) /* bytes that a process can fill in a second, about */
 #define LOOK_MIN_NS (10 * NSEC_PER_MSEC)
@@ -239,11 +239,15 @@ void guest_memory_send_home(struct helper *h, unsigned reason)
 }
 
 /* Its agent stops it at once: it does not grow while its home gets ready. */
-static void send_home(struct helper *h, uint64_t memory)
+void guest_memory_evict(struct node *n, const struct policy_action *a)
 {
+	struct helper *h = helper_find_pid(n, HELPER_AGENT, (pid_t)a->job.pid);
+
+	if (!h)
+		return;
 	log_info("guest %lld (%s) of %s is sent home: it uses %llu MiB, and this node has only %llu MiB free",
-		 (long long)h->pid, h->comm, h->home, (unsigned long long)memory >> 20,
-		 (unsigned long long)h->node->sampler.mem_free >> 20);
+		 (long long)h->pid, h->comm, h->home, (unsigned long long)a->job.value >> 20,
+		 (unsigned long long)n->sampler.mem_free >> 20);
 	guest_memory_send_home(h, REASON_HOST_MEMORY);
 }
 
@@ -301,27 +305,23 @@ static void raise_bound(struct node *n, uint64_t now)
 	r->raised_ns = now;
 }
 
-/* The table is static, because there may be no memory to allocate. Pages that follow a guest from home are no growth.
- */
-static void evict(struct node *n, const struct policy_host *host)
+/* Pages that follow a guest from home are no growth. */
+static void report_shortage(struct node *n, const struct policy_host *host)
 {
-	static struct policy_guest guests[GUESTS_MOST];
-	static struct helper *agents[GUESTS_MOST];
-	size_t count = 0;
+	struct policy_event ev = {.type = POLICY_EV_GUEST, .now_ns = clock_mono_ns()};
 
-	for (struct helper *h = n->helpers; h && count < GUESTS_MOST; h = h->next) {
+	for (const struct helper *h = n->helpers; h; h = h->next) {
 		if (!has_arrived(h))
 			continue;
-		agents[count] = h;
-		guests[count++] = (struct policy_guest){.bytes = guest_memory(h),
-							.earlier_bytes = h->had ? h->had : h->rss,
-							.is_leaving = guest_memory_relieves(h),
-							.waits = host->is_at_bound && waits_for_memory(h)};
+		ev.resident = (struct policy_guest){.pid = h->os_pid,
+						    .bytes = guest_memory(h),
+						    .earlier_bytes = h->had ? h->had : h->rss,
+						    .is_leaving = guest_memory_relieves(h),
+						    .waits = host->is_at_bound && waits_for_memory(h)};
+		(void)policy_event(n, &ev, nullptr);
 	}
-	policy_host_evict(host, guests, count);
-	for (size_t i = 0; i < count; i++)
-		if (guests[i].is_evicted)
-			send_home(agents[i], guests[i].bytes);
+	ev = (struct policy_event){.type = POLICY_EV_SHORTAGE, .now_ns = ev.now_ns, .host = *host};
+	(void)policy_event(n, &ev, nullptr);
 }
 
 /* Guests are at the bound. */
@@ -353,7 +353,7 @@ static void check_memory(void *arg)
 	mem_free = host.free = left_after_arrivals(n, ARRIVAL_NS);
 	host.is_at_bound = at_bound(n);
 	if (mem_free < mark || host.is_at_bound)
-		evict(n, &host);
+		report_shortage(n, &host);
 	if (host.is_at_bound) {
 		release_stuck(n);
 		mem_free = mark; /* the next look is soon */

@@ -11,6 +11,7 @@ struct helper;
 struct loop_watch;
 struct memcg_event;
 struct node;
+struct policy_action;
 struct proc_stat;
 
 struct guest_memory {
@@ -28,6 +29,7 @@ struct guest_memory {
 };
 
 void guest_memory_agent(struct helper *h); /* an agent has greeted: where does it live? */
+void guest_memory_evict(struct node *n, const struct policy_action *a); /* POLICY_DO_EVICT */
 void guest_memory_gone(const struct helper *h); /* its guest has left */
 void guest_memory_give_budget(struct helper *h); /* to the agent of a guest that spills */
 void guest_memory_second(struct node *n); /* after each sample */

@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 #include <cmocka.h>
 #include "cluster.h"
 #include "policy/host_memory.h"
@@ -12,15 +13,33 @@ static const struct policy_guest large = {.bytes = 4 * GIB, .earlier_bytes = 4 *
 static const struct policy_guest growing = {.bytes = 50 * MIB, .earlier_bytes = 10 * MIB};
 static const struct policy_guest small = {.bytes = 20 * MIB, .earlier_bytes = 20 * MIB};
 
+static struct cluster *cluster;
+
+static void report(int64_t pid, struct policy_guest g)
+{
+	g.pid = pid;
+	cluster_event(cluster, 0, &(struct policy_event){.type = POLICY_EV_GUEST, .resident = g});
+}
+
+static const struct policy_actions *relieve(struct policy_host host)
+{
+	cluster_event(cluster, 0, &(struct policy_event){.type = POLICY_EV_SHORTAGE, .host = host});
+	return &cluster->act;
+}
+
 /* Returns a letter for each of three guests: e if it is evicted. */
 static const char *evicted(struct policy_host host, struct policy_guest a, struct policy_guest b, struct policy_guest c)
 {
-	struct policy_guest guests[] = {a, b, c};
+	const struct policy_actions *actions;
 	static char letters[4];
 
-	policy_host_evict(&host, guests, 3);
-	for (unsigned i = 0; i < 3; i++)
-		letters[i] = guests[i].is_evicted ? 'e' : '-';
+	report(1, a);
+	report(2, b);
+	report(3, c);
+	actions = relieve(host);
+	strcpy(letters, "---");
+	for (unsigned i = 0; i < actions->n; i++)
+		letters[actions->a[i].job.pid - 1] = letters[actions->a[i].job.pid - 1] == '-' ? 'e' : '2';
 	return letters;
 }
 
@@ -67,6 +86,21 @@ static void a_guest_that_waits_at_the_bound_leaves_unless_another_is_the_cause(v
 	assert_string_equal(evicted(host, waiting(small), large, waiting(growing)), "--e");
 }
 
+static void the_last_of_many_guests_is_considered(void **state)
+{
+	constexpr int64_t GUESTS = 50'000;
+	const struct policy_actions *actions;
+	struct policy_host host = short_host;
+
+	host.is_at_bound = true;
+	for (int64_t pid = 1; pid <= GUESTS; pid++)
+		report(pid, waiting(pid < GUESTS - 1 ? small : growing));
+	actions = relieve(host);
+	assert_int_equal(actions->n, 2);
+	assert_int_equal(actions->a[0].job.pid, GUESTS - 1);
+	assert_int_equal(actions->a[1].job.pid, GUESTS);
+}
+
 static void the_limits_come_in_their_order(void **state)
 {
 	for (uint64_t total = 200 * MIB; total <= 1000 * GIB; total *= 3) {
@@ -78,14 +112,29 @@ static void the_limits_come_in_their_order(void **state)
 	}
 }
 
+static int set_up(void **state)
+{
+	cluster = cluster_new();
+	(void)cluster_node(cluster, 1000, 10000);
+	cluster_start(cluster);
+	return 0;
+}
+
+static int clean_up(void **state)
+{
+	cluster_free(cluster);
+	return 0;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_cause_leaves_first_and_else_the_largest),
 	    cmocka_unit_test(nobody_leaves_while_enough_is_free_or_coming),
 	    cmocka_unit_test(a_guest_that_waits_at_the_bound_leaves_unless_another_is_the_cause),
+	    cmocka_unit_test(the_last_of_many_guests_is_considered),
 	    cmocka_unit_test(the_limits_come_in_their_order),
 	};
 
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
+	return cmocka_run_group_tests(tests, set_up, clean_up);
 }

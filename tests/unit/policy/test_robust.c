@@ -236,6 +236,20 @@ static void random_event(struct policy_event *ev)
 		ev->reservation.barred = rnd() % 2;
 		name(ev->reservation.node);
 		break;
+	case POLICY_EV_GUEST:
+		ev->resident = (struct policy_guest){.pid = pid()};
+		ev->resident.bytes = size();
+		ev->resident.earlier_bytes = size();
+		ev->resident.is_leaving = rnd() % 2;
+		ev->resident.waits = rnd() % 2;
+		break;
+	case POLICY_EV_SHORTAGE:
+		ev->host = (struct policy_host){.total = number()};
+		ev->host.free = size();
+		ev->host.growth = size();
+		ev->host.is_at_bound = rnd() % 2;
+		ev->host.is_being_freed = rnd() % 2;
+		break;
 	case POLICY_EV_GROUP:
 		ev->group = (struct policy_group){.pid = pid()};
 		ev->group.away_bytes = size();

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 #include "sim/internal.h"
 
-constexpr unsigned MIXES = 250; /* for each of four invariants */
+constexpr unsigned MIXES = 250; /* for each test */
 
 static char text[8192];
 static size_t length;
@@ -189,6 +189,31 @@ static void jobs_that_keep_to_their_declared_memory_fill_no_node(void **state)
 	}
 }
 
+/* The jobs leave while they are small, and declare too little or nothing. */
+static void guests_that_outgrow_their_host_leave_before_it_is_full(void **state)
+{
+	unsigned mixes_with_evictions = 0;
+
+	for (uint64_t i = 0; i < MIXES; i++) {
+		struct sim_result r;
+		unsigned nodes;
+
+		begin(5000 + i);
+		nodes = add_machines();
+		add_restarts(nodes);
+		for (unsigned n = 1 + luck_below(&luck, 3); n--;) {
+			add_arrivals(nodes);
+			add("memory = uniform 1G %.0fM\ngrowth = %.0fM\n", between(2000, 3500), between(200, 2000));
+			add("declared_percent = %.0f\nwaits = %d\n", one_in(2) ? 0 : between(5, 50), one_in(2));
+		}
+		r = run("policy");
+		expect(r.fullest_host <= 100, r.fullest_host);
+		expect(r.unfinished == 0, r.unfinished);
+		mixes_with_evictions += r.evicted > 0;
+	}
+	assert_true(mixes_with_evictions >= MIXES / 10);
+}
+
 static void every_job_ends_or_is_refused(void **state)
 {
 	for (uint64_t i = 0; i < MIXES; i++) {
@@ -290,6 +315,7 @@ int main(void)
 	    cmocka_unit_test(one_home_fills_a_lab_as_fast_as_its_port_allows),
 	    cmocka_unit_test(a_burst_of_jobs_starts_as_fast_as_they_can_leave),
 	    cmocka_unit_test(jobs_that_keep_to_their_declared_memory_fill_no_node),
+	    cmocka_unit_test(guests_that_outgrow_their_host_leave_before_it_is_full),
 	    cmocka_unit_test(every_job_ends_or_is_refused),
 	    cmocka_unit_test(no_processor_idles_for_long),
 	    cmocka_unit_test(no_job_takes_longer_than_at_home),
