@@ -6,10 +6,13 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/time.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include "base/cleanup.h"
 #include "base/file.h"
@@ -20,6 +23,7 @@
 #define FILES_SHIFT 2 /* the same bits for files */
 
 constexpr uint64_t SHARED_BYTES = 1 << 20;
+constexpr suseconds_t MAPS_US = 100'000; /* The mappings of a process are read within this time, or not at all. */
 
 enum kind { KIND_FREE, KIND_FILE, KIND_PIPE, KIND_OTHER /* home has to read and write it */ };
 
@@ -79,20 +83,42 @@ static unsigned others_of(int64_t pid)
 }
 
 /* Less shared memory holds only locks and counters. A mapping that cannot be written moves with its process. */
-static bool writes_shared_memory(int64_t pid)
+static bool lists_shared_memory(const char *path)
 {
-	_cleanup_fclose_ FILE *maps = nullptr;
-	char path[40], kib[32], mode[5];
+	_cleanup_fclose_ FILE *maps = fopen(path, "re");
 	uint64_t start, end;
+	char mode[5];
 
-	(void)snprintf(path, sizeof(path), "/proc/%lld/maps", (long long)pid);
-	if (proc_read_status((pid_t)pid, "RssShmem", kib, sizeof(kib)) == 0 &&
-	    strtoull(kib, nullptr, 10) >= SHARED_BYTES >> 10)
-		maps = fopen(path, "re");
 	while (maps && fscanf(maps, "%" SCNx64 "-%" SCNx64 " %4s%*[^\n]", &start, &end, mode) == 3)
 		if (mode[1] == 'w' && mode[3] == 's' && end - start >= SHARED_BYTES)
 			return true;
 	return false;
+}
+
+/* Only a fatal signal ends the wait for another process's mmap lock, so a child reads and its timer kills it. */
+bool io_maps_show_sharing(const char *path)
+{
+	pid_t child = fork();
+	sigset_t none;
+	int status;
+
+	if (child == 0) {
+		(void)signal(SIGALRM, SIG_DFL);
+		(void)sigemptyset(&none);
+		(void)sigprocmask(SIG_SETMASK, &none, nullptr);
+		(void)setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = MAPS_US}, nullptr);
+		_exit(lists_shared_memory(path) ? EXIT_SUCCESS : EXIT_FAILURE);
+	}
+	return child > 0 && waitpid(child, &status, 0) == child && status == W_EXITCODE(EXIT_SUCCESS, 0);
+}
+
+static bool writes_shared_memory(int64_t pid)
+{
+	char path[40], kib[32];
+
+	(void)snprintf(path, sizeof(path), "/proc/%lld/maps", (long long)pid);
+	return proc_read_status((pid_t)pid, "RssShmem", kib, sizeof(kib)) == 0 &&
+	       strtoull(kib, nullptr, 10) >= SHARED_BYTES >> 10 && io_maps_show_sharing(path);
 }
 
 int io_read(int64_t pid, struct wire_process_io *ret)

@@ -11,5 +11,7 @@
 #include "wire/wire.h"
 
 int io_read(int64_t pid, struct wire_process_io *ret); /* -ESRCH when gone, -EACCES */
+/* Says whether a file like /proc/PID/maps lists large, writable shared memory. False if it cannot be read in time. */
+bool io_maps_show_sharing(const char *path);
 
 #endif

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -537,10 +538,27 @@ static void what_is_no_file_is_seen(void **state)
 	(void)close(fds[1]);
 }
 
+/* A named pipe without a writer stands for a process that keeps its mmap lock. */
+static void mappings_are_read_with_a_deadline(void **state)
+{
+	void *shared = mmap(nullptr, 2 << 20, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	char path[300];
+
+	assert_true(io_maps_show_sharing("/proc/self/maps"));
+	assert_int_equal(mprotect(shared, 2 << 20, PROT_READ), 0);
+	assert_false(io_maps_show_sharing("/proc/self/maps"));
+	assert_int_equal(munmap(shared, 2 << 20), 0);
+	(void)snprintf(path, sizeof(path), "%s/maps-%d", getenv("TMPDIR") ?: "/tmp", getpid());
+	assert_int_equal(mkfifo(path, 0600), 0);
+	assert_false(io_maps_show_sharing(path));
+	assert_int_equal(unlink(path), 0);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(only_ordinary_processes_are_targets),
+	    cmocka_unit_test(mappings_are_read_with_a_deadline),
 	    cmocka_unit_test(kernel_threads_are_no_targets),
 	    cmocka_unit_test(its_own_children_are_no_targets),
 	    cmocka_unit_test(helpers_start_with_a_clean_slate),
