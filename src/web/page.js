@@ -522,7 +522,8 @@ function drawMap() {
 function drawShares(p) {
 	const waits = p.waits || 0, home = p.waits_home || 0;
 	const parts = [['computes', 'computes', Math.max(0, 1 - waits - home)], ['waits', 'waits for a processor', waits], ['waits-home', 'waits for its home', home]];
-	const instead = p.silent ? 'Nothing is known.' : p.queued ? 'No: it has not begun.' : isFrozen(p) ? 'No: it is frozen.' : p.state === 'stopped' ? 'No: it is stopped.'
+	const instead = p.silent ? 'Nothing is known.' : p.queued ? 'No: it has not begun.' : p.paused ? 'No: it is paused.'
+		: isFrozen(p) ? 'No: it is frozen.' : p.state === 'stopped' ? 'No: it is stopped.'
 		: wants(p) < 0.01 && waits <= 0.05 && home <= 0.1 ? 'It has nothing to compute now.'
 		: typeof p.waits !== 'number' && home <= 0.1 ? 'Its waits have not been measured.' : '';
 

@@ -115,6 +115,8 @@ static void put(FILE *f, const json_t *event)
 		_cleanup_free_ char *to = out_safe(out_str(event, "to"));
 
 		(void)fprintf(f, "stays on %s instead of %s%s%s", node, to ? to : "?", colon, why);
+	} else if (!strcmp(what, "paused") || !strcmp(what, "resumed")) {
+		(void)fprintf(f, "%s on %s%s%s", what, node, colon, why);
 	} else if (!strcmp(what, "lost")) {
 		(void)fprintf(f, "lost with %s%s%s", node, colon, why);
 		put_used(f, event);

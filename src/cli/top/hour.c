@@ -28,6 +28,11 @@ static bool is_event(const json_t *e, const char *what)
 	return !strcmp(out_str(e, "event"), what);
 }
 
+static bool keeps_place(const json_t *e)
+{
+	return is_event(e, "refused") || is_event(e, "paused") || is_event(e, "resumed");
+}
+
 static void add_lane(struct hour *h, const json_t *of)
 {
 	for (int i = 0; i < h->n; i++)
@@ -43,7 +48,7 @@ static struct hour find_lanes(const struct top *t)
 	struct hour h = {.n = 0};
 
 	for (size_t i = json_array_size(t->events); i-- > 0 && h.n < LANES;)
-		if (!is_event(json_array_get(t->events, i), "refused"))
+		if (!keeps_place(json_array_get(t->events, i)))
 			add_lane(&h, json_array_get(t->events, i));
 	for (size_t i = 0; i < t->n_rows && h.n < LANES; i++)
 		add_lane(&h, t->rows[i].p);
@@ -102,7 +107,7 @@ static void draw_lane(struct pen *p, int y, const struct hour *h, const json_t *
 	{
 		bool over = is_event(e, "ended") || is_event(e, "lost");
 
-		if (!same_process(e, of) || is_event(e, "refused"))
+		if (!same_process(e, of) || keeps_place(e))
 			continue;
 		if (!begun && !is_event(e, "begun")) /* where it was before its first event of this hour */
 			draw_stay(p, y, column_of(h, out_num(e, "begun_us") / 1e6), out_str(e, over ? "node" : "from"),

@@ -142,6 +142,7 @@ void orders_pause(struct node *n, const struct policy_action *a)
 	if (t->pid != t->family)
 		return;
 	families_save_soon(n);
+	lifecycle_paused(t);
 	log_info("job %d (%s) %s", t->pid, t->comm,
 		 t->is_paused ? "is paused: it cannot use its place on a host, and has none here yet" : "goes on");
 	if (t->is_paused)

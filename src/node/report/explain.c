@@ -339,7 +339,7 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 	if (host == HOST_SILENT)
 		(void)json_object_set_new(row, "kept_until", json_integer(reach_kept_until(n, t)));
 	if (waits)
-		(void)json_object_set_new(row, "queued", json_true());
+		(void)json_object_set_new(row, t->is_paused ? "paused" : "queued", json_true());
 	safety_json(t, row);
 	(void)json_object_set_new(row, "why_there", why);
 	(void)json_object_set_new(row, "waits", share_or_null(known, known ? p->waits_milli / 1000.0 : 0));

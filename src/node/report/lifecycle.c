@@ -719,6 +719,15 @@ void lifecycle_refused(struct tracked *t, const char *to, const struct err *why)
 	l->stays = event;
 }
 
+void lifecycle_paused(struct tracked *t)
+{
+	struct life *l = life_of(t, "");
+
+	if (l)
+		note_event(l, event_of(l, t->is_paused ? "paused" : "resumed", now_us(), REASON_NONE,
+				       t->is_paused ? "it waits until there is room for it" : ""));
+}
+
 /* ---- after a restart ------------------------------------------------------------------------------------------ */
 
 static int compare_lives(const void *a, const void *b)

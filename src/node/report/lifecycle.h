@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the daemon notes of its own node's processes: begun, moved, refused, home, writes_lost, ended, lost.
+ * What the daemon notes of its own node's processes: begun, moved, refused, home, paused, resumed, writes_lost, ended,
+ * lost.
  * Promise: of each program that `godwit run` began, and of each process that has moved, the end is told, also when it
  * came while the daemon or the machine was down; each event goes to the history and to those who follow it. Must not:
  * hold up anything: a history that cannot be kept costs the history alone.
@@ -36,6 +37,7 @@ uint64_t lifecycle_away_us(const struct node *n, pid_t pid,
  * it stood still, 0: not known */
 void lifecycle_placed(struct tracked *t, unsigned reason, const char *why, uint64_t freeze_us);
 void lifecycle_refused(struct tracked *t, const char *to, const struct err *why);
+void lifecycle_paused(struct tracked *t); /* t->is_paused has changed. */
 void lifecycle_lost(struct node *n, pid_t pid, unsigned reason, const char *why);
 void lifecycle_exited(struct node *n, pid_t pid); /* its shepherd has seen its end */
 /* Its connection has ended. Unless it has said what became of its process, the kernel may be killing that with it. */

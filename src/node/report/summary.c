@@ -98,6 +98,7 @@ static json_t *make_answer(const char *question, const char *brief, const char *
 struct mine {
 	unsigned all, away, stopped, silent, nodes;
 	unsigned queued; /* they have yet to begin, and count nowhere else */
+	unsigned paused; /* they wait for room, and count nowhere else either */
 	unsigned unmeasured; /* nobody knows whether they wait */
 	double cpu; /* of those that are heard of */
 	const char *on; /* a node of those that are away */
@@ -113,7 +114,8 @@ static void count_own(const json_t *view, struct mine *m)
 	json_array_foreach(json_object_get(view, "processes"), i, p)
 	{
 		m->queued += get_bool(p, "own") && get_bool(p, "queued");
-		if (!get_bool(p, "own") || get_bool(p, "queued"))
+		m->paused += get_bool(p, "own") && get_bool(p, "paused");
+		if (!get_bool(p, "own") || get_bool(p, "queued") || get_bool(p, "paused"))
 			continue;
 		m->all++;
 		m->silent += get_bool(p, "silent");
@@ -153,6 +155,12 @@ static void put_places(struct text *t, const struct mine *m)
 		put(t, ".");
 }
 
+static void put_queued(struct text *t, const struct mine *m)
+{
+	if (m->queued)
+		put(t, " %s more wait%s to begin.", say_count(m->queued).s, m->queued == 1 ? "s" : "");
+}
+
 static json_t *answer_running(const json_t *view, const struct mine *m)
 {
 	double here = get_number(node_named(view, get_string(view, "self")), "cpus");
@@ -161,6 +169,14 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 	unsigned heard = m->all - m->silent;
 	const char *gets = heard == 1 ? "It gets" : "They get";
 
+	if (!m->all && m->paused) {
+		put(&text,
+		    m->paused == 1 ? "No. Your process is paused until there is room."
+				   : "No. Your %s processes are paused until there is room.",
+		    say_count(m->paused).s);
+		put_queued(&text, m);
+		return make_answer("Is my work running?", "Running?", "attention", &text, &more);
+	}
 	if (!m->all && m->queued) {
 		put(&text,
 		    m->queued == 1 ? "Not yet. Your job waits to begin." : "Not yet. Your %s jobs wait to begin.",
@@ -193,8 +209,9 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 		put(&text, "Yes. ");
 		put_places(&text, m);
 	}
-	if (m->queued)
-		put(&text, " %s more wait%s to begin.", say_count(m->queued).s, m->queued == 1 ? "s" : "");
+	if (m->paused)
+		put(&text, " %s more %s paused.", say_count(m->paused).s, m->paused == 1 ? "is" : "are");
+	put_queued(&text, m);
 	if (m->stopped)
 		put(&more, "%u of them %s stopped. ", m->stopped, m->stopped == 1 ? "is" : "are");
 	if (!strcmp(cpu.s, "0"))

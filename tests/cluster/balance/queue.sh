@@ -144,10 +144,13 @@ while not'}
 	: >"$work/confined/call"
 	waits_paused() { expect_soon "$1" n1 Processes '{}' "'is paused' in $(row confined).get('why', '')"; }
 	waits_paused "a job that cannot leave is paused"
+	says "top says so" 0 "1 more is paused" on -u games n1 godwit top --once
+	says "and the log" 0 "paused on n1: it waits until there is room" on n1 godwit log
 	godwit sandbox kill n1 daemon
 	waits_paused "also for the next daemon"
 	let_end caller
 	begins confined
+	says "the log has the end of the pause" 0 "resumed on n1" on n1 godwit log
 	let_end confined
 }
 

@@ -81,6 +81,8 @@ static void is_it_running(void **state)
 	       0, "Yes. 2 processes: 1 at home, 1 away.", "They get 4.9 processors; n1 alone has 4.");
 	expect(view_of(format(N1, "1"), format(P, "xz", "n1", "stopped", "0", "0", "0", "", ""), "null"), 0,
 	       "No. Your process is stopped.", NULL);
+	expect(view_of(format(N1, "1"), "{'own':true,'paused':true},{'own':true,'queued':true}", "null"), 0,
+	       "No. Your process is paused until there is room. 1 more waits to begin.", NULL);
 }
 
 static void could_it_be_faster(void **state)
