@@ -85,7 +85,7 @@ uint32_t policy_offer_load(const struct policy *p)
 
 static enum policy_why offer_check(struct policy *p, const struct policy_offer *o, int64_t *value, int64_t *threshold)
 {
-	const struct grant *g = o->job ? grant_find(p, o->home, o->job) : nullptr;
+	const struct grant *g = o->job && !o->returning ? grant_find(p, o->home, o->job) : nullptr;
 	int64_t room = admit_room(p, o->returning) + (g ? (int64_t)g->bytes : 0);
 	bool has_processors = g && g->cpus_milli;
 
@@ -121,6 +121,8 @@ int admit_offer(struct policy *p, const struct policy_offer *offer, struct polic
 		o.bytes = BYTES_MAX;
 	if (o.demand_milli > 1000000)
 		o.demand_milli = 1000000;
+	if (o.returning && o.automatic) /* It must still fit when it has grown. */
+		o.bytes = MAX(o.bytes, policy_task_bytes(p, o.job));
 	a = action_add(ret, POLICY_DO_ADMIT);
 	a->admit.mig = o.mig;
 	a->admit.why = offer_check(p, &o, &a->admit.value, &a->admit.threshold);

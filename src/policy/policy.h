@@ -208,7 +208,7 @@ struct policy_offer {
 	uint32_t from_load_milli; /* exported load of that node as it says itself; 0: as gossip has it */
 	uint64_t bytes; /* memory that it will need here */
 	char home[POLICY_NAME_MAX + 1]; /* with the next field, names a reservation that it may use */
-	int64_t job;
+	int64_t job; /* Of a process that returns, this is its own pid. */
 	uint32_t demand_milli; /* CPU it wants; 0: not known, one CPU */
 	bool features_ok; /* this node's CPU and kernel can run it */
 	bool automatic; /* the other node's policy decided, not a person: refused also when it would not pay */

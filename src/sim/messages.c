@@ -213,7 +213,7 @@ void on_offer(struct sim *s, struct offer *o)
 	struct policy_event ev = {.type = POLICY_EV_GUEST_OFFER};
 	const struct job *j = &s->jobs[o->job];
 	const struct policy *home = s->nodes[j->home].policy;
-	uint64_t expected = home ? policy_task_bytes(home, o->job + 1) : 0;
+	uint64_t expected = home && !o->returning ? policy_task_bytes(home, o->job + 1) : 0;
 	bool refused_at_once = number(&s->sc.network.silence_ms) <= 0;
 
 	if (!s->nodes[o->to].up) {
@@ -229,7 +229,7 @@ void on_offer(struct sim *s, struct offer *o)
 	ev.offer.from_load_milli = o->from_load_milli;
 	ev.offer.bytes = expected > j->rss ? expected : j->rss;
 	memcpy(ev.offer.home, s->nodes[j->home].entry.name, sizeof(ev.offer.home));
-	ev.offer.job = j->root + 1;
+	ev.offer.job = (o->returning ? o->job : j->root) + 1;
 	ev.offer.demand_milli = o->demand_milli;
 	ev.offer.features_ok = true;
 	ev.offer.automatic = o->automatic;

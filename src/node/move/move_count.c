@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include <sys/param.h>
 #include "helpers.h"
 #include "move.h"
 #include "node/core/node.h"
@@ -35,8 +34,8 @@ int move_count_begin(struct move *m, struct err *e)
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
 		/* homecoming_reserve() has the memory of the other returns counted. */
-		if (!homecoming_judges(m->t, m->cause))
-			ev.offer.bytes = MAX(move_memory_bytes(m->t), policy_task_bytes(m->node->policy, m->pid));
+		ev.offer.bytes = homecoming_judges(m->t, m->cause) ? 0 : move_memory_bytes(m->t);
+		ev.offer.job = m->pid;
 		ev.offer.features_ok = ev.offer.returning = true;
 		ev.offer.automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_STREAMS;
 	} else {

@@ -310,6 +310,35 @@ static void it_does_not_wait_for_a_job_that_may_be_waiting_for_it(void **state)
 	assert_true(may_return_for_a_call(7, 6 * GIB));
 }
 
+static bool may_return_for_speed(int64_t pid, uint64_t bytes)
+{
+	const struct policy_task guest = {.pid = pid, .job = pid, .rss = bytes, .own_bytes = bytes, .host = "n1"};
+	const struct policy_offer offer = {.mig = 1,
+					   .from = "n1",
+					   .bytes = bytes,
+					   .job = pid,
+					   .features_ok = true,
+					   .automatic = true,
+					   .returning = true};
+
+	(void)step(0, (struct policy_event){.type = POLICY_EV_TASK, .task = guest});
+	pass(1);
+	return step(0, (struct policy_event){.type = POLICY_EV_GUEST_OFFER, .offer = offer}).a[0].admit.accept;
+}
+
+static void a_guest_returns_for_speed_only_if_it_fits_when_it_has_grown(void **state)
+{
+	const struct policy_job guest = {.pid = JOBS, .wait = POLICY_WAIT_OVER, .bytes = 6 * GIB};
+
+	begin(2);
+	submit((struct policy_job){.pid = 1, .bytes = 6 * GIB}, GIB);
+	pass(1);
+	(void)step(0, (struct policy_event){.type = POLICY_EV_JOB, .job = guest});
+	assert_false(may_return_for_speed(JOBS, GIB));
+	end(1);
+	assert_true(may_return_for_speed(JOBS, GIB));
+}
+
 static void a_pause_of_an_earlier_daemon_ends_when_home_has_room(void **state)
 {
 	const struct policy_task paused = {.pid = 2, .job = 2, .flags = POLICY_TASK_PAUSED};
@@ -448,6 +477,7 @@ int main(void)
 	    cmocka_unit_test(a_blocked_host_is_awaited_for_five_minutes),
 	    cmocka_unit_test(a_guest_that_needs_home_waits_for_its_room_and_comes_first),
 	    cmocka_unit_test(it_does_not_wait_for_a_job_that_may_be_waiting_for_it),
+	    cmocka_unit_test(a_guest_returns_for_speed_only_if_it_fits_when_it_has_grown),
 	    cmocka_unit_test(a_pause_of_an_earlier_daemon_ends_when_home_has_room),
 	    cmocka_unit_test(a_stopped_job_keeps_nobody_waiting),
 	    cmocka_unit_test(a_job_starts_for_a_host_only_when_that_has_granted_it),
