@@ -165,7 +165,7 @@ struct policy_job_status {
 	uint64_t likely_bytes, bytes; /* The second includes a margin for doubt. */
 	uint32_t cpus_milli;
 	unsigned ahead, own_ahead; /* jobs of all users, and of the same user */
-	bool paused; /* The job has started, and could not use its reservation on a host. */
+	bool paused; /* The job has started, and cannot use its reservation. */
 	bool is_hopeless; /* No job's end would make room on a node that takes it. */
 };
 

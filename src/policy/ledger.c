@@ -249,6 +249,18 @@ static void follow_job(struct policy *p, struct job *j)
 	}
 }
 
+/* A job that grows again after it has lent its memory waits until the borrower has given that back. */
+static void follow_loan(struct policy *p, struct job *j)
+{
+	bool is_overbooked = ledger_room_for_return(p, 0)<0, has_grown = j->bytes> j->lent_at_bytes + SMALL_BYTES;
+
+	if (is_overbooked && !has_grown)
+		return;
+	j->lent_at_bytes = 0;
+	if (is_overbooked && j->host == NONE && job_unused_bytes(p, j) > SMALL_BYTES)
+		job_requeue(p, j);
+}
+
 static bool tell_host(struct policy *p, struct job *j, uint32_t slot, uint64_t bytes, uint32_t cpus_milli,
 		      struct policy_actions *ret)
 {
@@ -293,6 +305,8 @@ void ledger_follow_jobs(struct policy *p, struct policy_actions *ret)
 	FOR_EACH_JOB (p, j) {
 		if (j->state == JOB_GROWING || j->state == JOB_RUNNING)
 			follow_job(p, j);
+		if (j->lent_at_bytes && job_has_reservation(j))
+			follow_loan(p, j);
 		if (j->state != JOB_ASKING && (j->host != NONE || j->lease.host != NONE))
 			renew_lease(p, j, ret);
 	}

@@ -65,6 +65,7 @@ void plan(struct policy *p, uint64_t polling_ns, struct policy_actions *ret)
 	struct planner *plan = &p->plan;
 	uint32_t waiting = plan->waiting;
 	uint64_t pause_ns, queue_ns;
+	bool has_lender = false;
 
 	plan->deadline_ns = 0;
 	plan->planned_ns = p->now;
@@ -83,7 +84,8 @@ void plan(struct policy *p, uint64_t polling_ns, struct policy_actions *ret)
 		const struct job *j = task_job(p, t);
 
 		pause_or_resume(p, t, j, ret);
-		t->is_to_be_polled |= j && (j->state == JOB_GROWING || j->is_paused);
+		t->is_to_be_polled |= j && (j->state == JOB_GROWING || j->is_paused || j->lent_at_bytes);
+		has_lender |= j && j->lent_at_bytes;
 	}
 	relief_plan(p, ret);
 	queue_admit(p, false, ret);
@@ -94,7 +96,7 @@ void plan(struct policy *p, uint64_t polling_ns, struct policy_actions *ret)
 	load_publish(p);
 
 	queue_ns = MIN(MAX((p->now - plan->started_ns) / 16, QUEUE_LEAST_NS), QUEUE_MOST_NS);
-	if (plan->waiting || plan->has_growing_job)
+	if (plan->waiting || plan->has_growing_job || has_lender)
 		pause_ns = pause_ns ? MIN(pause_ns, queue_ns) : queue_ns;
 	if (pause_ns && (!plan->deadline_ns || p->now + pause_ns < plan->deadline_ns))
 		plan->deadline_ns = p->now + pause_ns;

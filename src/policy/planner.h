@@ -139,6 +139,7 @@ struct job {
 	int64_t upstream, downstream; /* the jobs at the other ends of its pipes, or 0 */
 	bool is_stopped, is_paused, is_awaited, is_blocked;
 	bool lends_memory; /* to a job that it has started, or to a later stage of its pipeline */
+	uint64_t lent_at_bytes; /* its size when another job borrowed its unused memory; 0: it has lent none */
 	enum policy_why why;
 	unsigned ahead, own_ahead;
 	uint64_t hopeless_ns; /* since when no job's end could make room for it */

@@ -227,6 +227,17 @@ static bool may_change(const struct policy *p, const struct job *j, bool stays)
 	return awaits_gossip(p, j);
 }
 
+/* ledger.c pauses these jobs if they grow into what they have lent. */
+static void note_lenders(struct policy *p, const struct job *borrower)
+{
+	FOR_EACH_JOB (p, j) {
+		bool lends = job_activity(p, j) == ACTIVITY_STOPPED || (borrower->is_awaited && j->lends_memory);
+
+		if (lends && job_unused_bytes(p, j) && !j->lent_at_bytes)
+			j->lent_at_bytes = MAX(j->bytes, 1);
+	}
+}
+
 /* Returns true if the job has been started or refused. */
 static bool settle_hopeless(struct policy *p, struct job *j, struct need need, bool stays, struct policy_actions *ret)
 {
@@ -240,6 +251,7 @@ static bool settle_hopeless(struct policy *p, struct job *j, struct need need, b
 
 	j->hopeless_ns = j->hopeless_ns ? j->hopeless_ns : p->now;
 	if (fits_without_margin && !home->doubt && has_processors(j, home)) {
+		note_lenders(p, j);
 		reserve(p, j, need, NONE, ret);
 	} else if (may_be_tried && is_drained && is_free_to_ask && has_processors(j, r)) {
 		j->most_bytes = slot == NONE ? 0 : (uint64_t)MAX(r->room - r->margin / 2, 1);

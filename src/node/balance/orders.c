@@ -143,11 +143,10 @@ void orders_pause(struct node *n, const struct policy_action *a)
 		return;
 	families_save_soon(n);
 	lifecycle_paused(t);
-	log_info("job %d (%s) %s", t->pid, t->comm,
-		 t->is_paused ? "is paused: it cannot use its place on a host, and has none here yet" : "goes on");
+	log_info("job %d (%s) %s", t->pid, t->comm, t->is_paused ? "is paused until there is room for it" : "goes on");
 	if (t->is_paused)
-		tty_notice_line(t, "%s (process %d) cannot leave %s, and is paused until there is room for it here.",
-				t->comm, t->pid, n->name);
+		tty_notice_line(t, "%s (process %d) has no room on %s, and is paused until there is some.", t->comm,
+				t->pid, n->name);
 }
 
 void orders_release(struct node *n, const struct policy_action *a)

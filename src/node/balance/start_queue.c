@@ -52,7 +52,8 @@ unsigned start_queue_why(const struct tracked *t, char *buf, size_t cap)
 
 	if (!(t->turn || t->is_paused) || !policy_job_waits(t->node->policy, t->family, &s))
 		return REASON_NONE;
-	n = (size_t)snprintf(buf, cap, "%s", s.paused ? "it could not use its place on a host, and is paused; " : "");
+	n = (size_t)snprintf(buf, cap, "%s",
+			     s.paused ? "it cannot use the room that was reserved for it, and is paused; " : "");
 	if (s.why == POLICY_WHY_WAITS_MEMORY && s.bytes)
 		n += (size_t)say_memory(&s, buf + n, cap - n);
 	else if (s.why == POLICY_WHY_WAITS_CPU && s.cpus_milli > 1000)

@@ -263,6 +263,35 @@ static void a_stage_lends_the_memory_that_it_has_not_needed(void **state)
 	expect("rr");
 }
 
+static void a_lender_that_grows_is_paused_until_the_borrower_ends(void **state)
+{
+	begin(1);
+	submit((struct policy_job){.pid = 1, .bytes = 6 * GIB}, GIB);
+	pass(1);
+	story.job[1].is_stopped = true;
+	submit((struct policy_job){.pid = 2, .bytes = 6 * GIB}, 6 * GIB);
+	pass(2);
+	story.job[1].is_stopped = false;
+	pass(2);
+	expect("rr");
+	story.job[1].bytes = 2 * GIB;
+	pass(60);
+	expect("pr");
+	end(2);
+	pass(1);
+	expect("r-");
+}
+
+static void a_paused_lender_goes_on_if_the_borrower_waits_for_it(void **state)
+{
+	a_stage_lends_the_memory_that_it_has_not_needed(state);
+	story.job[1].bytes = 2 * GIB;
+	story.job[1].sleeps = false;
+	story.job[2].sleeps = true;
+	pass(30);
+	expect("rr");
+}
+
 static void a_blocked_host_is_awaited_for_five_minutes(void **state)
 {
 	begin(2);
@@ -474,6 +503,8 @@ int main(void)
 	    cmocka_unit_test(all_stages_of_a_pipeline_start),
 	    cmocka_unit_test(a_pipeline_that_cannot_fit_is_refused),
 	    cmocka_unit_test(a_stage_lends_the_memory_that_it_has_not_needed),
+	    cmocka_unit_test(a_lender_that_grows_is_paused_until_the_borrower_ends),
+	    cmocka_unit_test(a_paused_lender_goes_on_if_the_borrower_waits_for_it),
 	    cmocka_unit_test(a_blocked_host_is_awaited_for_five_minutes),
 	    cmocka_unit_test(a_guest_that_needs_home_waits_for_its_room_and_comes_first),
 	    cmocka_unit_test(it_does_not_wait_for_a_job_that_may_be_waiting_for_it),
