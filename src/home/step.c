@@ -66,7 +66,6 @@ void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 		s->wish->reason = reason;
 		s->wish->nr = 0;
 	}
-	s->wish->room.may_return = true;
 	loop_remove(s->retry->timer);
 	s->retry->timer = NULL;
 }
@@ -213,6 +212,9 @@ void shepherd_step(void *arg)
 			checkpoint_take(s);
 			break;
 		case STEP_HOME:
+			if (room_yields_to_writer(s) &&
+			    disk_take(s, "a file that it maps is to be written, and its home has no room"))
+				break;
 			if (room_admits_wish(s))
 				come_home(s, s->wish->reason);
 			break;
@@ -221,7 +223,8 @@ void shepherd_step(void *arg)
 			come_home(s, REASON_REQUESTED);
 			break;
 		case STEP_STAY:
-			disk_take_evicted(s);
+			if (room_wants_disk(s))
+				(void)disk_take(s, "godwitd does not answer");
 			if (s->wish->room.stays)
 				room_stay(s);
 			break;

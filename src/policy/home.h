@@ -181,6 +181,8 @@ uint64_t policy_programs_changes(const struct policy *p); /* rises whenever such
 bool policy_job_waits(const struct policy *p, int64_t pid, struct policy_job_status *ret);
 /* Returns the size that a task is expected to reach, or 0 if it is not expected to grow. */
 uint64_t policy_task_bytes(const struct policy *p, int64_t pid);
+/* Says whether all tasks on hosts that are smaller than this could come home at once. */
+bool policy_small_guests_fit(const struct policy *p, uint64_t below_bytes);
 /* Returns the calls that a task at home would forward in a second, as in struct policy_process. */
 uint32_t policy_task_calls(const struct policy *p, int64_t pid);
 /* Finds the host for a task that spills or for a keeper of its pages, other than `but`. Returns the memory there, or 0

@@ -125,6 +125,16 @@ int relief_return(struct policy *p, const struct policy_return *r, struct policy
 	return 0;
 }
 
+bool policy_small_guests_fit(const struct policy *p, uint64_t below_bytes)
+{
+	uint64_t bytes = 0;
+
+	FOR_EACH_TASK (p, t)
+		if (t->last.host[0] && t->last.rss < below_bytes && !task_return_bytes(p, t))
+			bytes += bytes_to_return(p, t, t->last.rss);
+	return !bytes || ledger_room_for_return(p, 0) >= (int64_t)bytes;
+}
+
 /* ---- freezing and thawing -------------------------------------------------------------------------------------- */
 
 /* The large tasks at home. */

@@ -18,6 +18,7 @@
  * - evict PID: the host that it was last moved to is short of memory
  * - pause PID MS: HELPER_PAUSE, to a new shepherd if there is none
  * - drop PID: the connection to its shepherd ends, as with the daemon; the shepherd connects again
+ * - crowd PID: tells its shepherd, unasked, that it may not fit at home
  * - room yes|no|silent: the answer to HELPER_ROOM_ASK, at first yes -> asked PID, for each that is not granted
  * - grant PID: a late yes
  * - listen 0|1: can helpers connect? They can
@@ -876,6 +877,8 @@ static void command(char *line)
 		y.silent = strcmp(a, "silent") == 0;
 	} else if (sscanf(line, "grant %d", &pid) == 1 && (s = shepherd_of(pid))) {
 		tell_room(s->fd, HELPER_ROOM_YES, true);
+	} else if (sscanf(line, "crowd %d", &pid) == 1 && (s = shepherd_of(pid))) {
+		tell_room(s->fd, HELPER_ROOM_NO, false);
 	} else if (sscanf(line, "listen %63s", a) == 1) {
 		set_listen(*a != '0');
 	} else if (sscanf(line, "drop %d", &pid) == 1 && (s = shepherd_of(pid))) {

@@ -97,24 +97,23 @@ int disk_freeze(struct shepherd *s, struct err *e)
 	return r;
 }
 
-void disk_take_evicted(struct shepherd *s)
+bool disk_take(struct shepherd *s, const char *why)
 {
 	char host[sizeof(s->host)];
 	struct err e = {0};
 
-	if (!room_wants_disk(s))
-		return;
 	memcpy(host, s->host, sizeof(host));
 	if (disk_freeze(s, &e) < 0) {
 		log_warn("process %d cannot be frozen: %s", s->pid, e.text);
-		return;
+		return false;
 	}
-	log_warn("process %d has left %s for the disk, as godwitd does not answer", s->pid, host);
+	log_warn("process %d has left %s for the disk, as %s", s->pid, host, why);
 	tty_notice_owner(s->pid,
-			 "%s (process %d) had to leave %s, and godwitd does not answer. It is frozen on disk, and goes "
-			 "on when godwitd has found room for it.",
-			 s->facts.comm, s->pid, host);
+			 "%s (process %d) had to leave %s, as %s. It is frozen on disk, and goes on when godwitd has "
+			 "found room for it.",
+			 s->facts.comm, s->pid, host, why);
 	room_evicted(s, REASON_THAWED);
+	return true;
 }
 
 bool disk_has_signal(const struct shepherd *s)

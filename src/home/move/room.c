@@ -3,8 +3,9 @@
  * A host that is short of memory or shuts down sends its guest home past both daemons, and SIGTERM calls it home. The
  * process itself needs neither, so godwitd is asked whether it fits (node/move/homecoming.c).
  * Promise: a process on disk comes home only with memory that godwitd has granted for it, whoever wants it there. A
- * guest that its host holds is moved or let go in time, whatever godwitd does. A large guest that needs home for a call
- * waits for as long as godwitd says. Must not: delay a guest that needs home for a signal.
+ * guest that its host holds is moved or let go in time, whatever godwitd does. A guest that needs home, for a call, a
+ * signal or another process, waits for as long as godwitd says. A small one asks only while godwitd says that the small
+ * ones would not all fit. Must not: delay a fatal signal, or let a guest run on while a writer waits for its lease.
  *
  * Without an answer, a process on disk waits for one, and an evicted guest is frozen on disk to wait there. Only a
  * guest that SIGTERM calls goes by what godwitd said last: its shepherd is about to be killed, so it cannot wait
@@ -20,6 +21,7 @@
 #include "home/core/deputy.h"
 #include "home/core/end.h"
 #include "home/core/heartbeat.h"
+#include "home/memory/leases.h"
 #include "home/spill/keeper.h"
 #include "home/task/preexec.h"
 #include "home/task/threads.h"
@@ -34,11 +36,13 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/freezer.h"
 #include "base/log.h"
 #include "wire/reasons.h"
+#include "wire/room.h"
 
 #define MEASURE_NS NSEC_PER_SEC
 #define ANSWER_NS (5 * NSEC_PER_SEC)
@@ -46,13 +50,13 @@
 #define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
 #define DAEMON_NS (300 * NSEC_PER_SEC) /* A guest that was refused waits so long for the next daemon. */
 #define POSTPONED_MOST 20
-#define LARGE_BYTES (32 << 20) /* A smaller guest fits into the reserve of its home. */
 #define SHUTDOWN_NS (20 * NSEC_PER_SEC) /* A daemon that is only restarted is back long before. */
 
 /* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
  * comes. */
 static void call_home(struct shepherd *s)
 {
+	s->wish->room.may_return = true;
 	if (!orders_may_precopy(s) || freezer_holds(s->pid) || next_host_order(s) || next_host_is_awaited(s) ||
 	    !precopy_begin(s))
 		shepherd_want_home_now(s, REASON_LEAVING);
@@ -70,10 +74,10 @@ static void decide(struct shepherd *s)
 	r->state = ROOM_CALM;
 	if (r->needed && r->answer == ROOM_REFUSED)
 		r->awaits_daemon_until_ns = clock_mono_ns() + DAEMON_NS;
-	if (r->needed && (granted || clock_mono_ns() > r->awaits_daemon_until_ns)) {
-		r->may_return = true;
+	r->may_return |= (granted && !on_disk) || (r->needed && clock_mono_ns() > r->awaits_daemon_until_ns);
+	r->yields_to_writer = r->needed && !r->may_return && leases_any_broken(s);
+	if (r->needed && (r->may_return || r->yields_to_writer))
 		retry_forget(s);
-	}
 	r->needed = false;
 	r->stays = !granted && r->evicted && !on_disk;
 	r->may_thaw = granted && on_disk;
@@ -99,7 +103,9 @@ static void await(struct shepherd *s, uint64_t ns)
 static void ask(struct shepherd *s)
 {
 	struct room *r = &s->wish->room;
-	const struct wire_helper_room_ask m = {.bytes = s->rss, .evicted = r->evicted != 0, .needed = r->needed};
+	bool has_other_way = s->wish->optional || leases_any_broken(s); /* It can stay, or wait on disk. */
+	const struct wire_helper_room_ask m = {
+	    .bytes = s->rss, .evicted = r->evicted != 0, .needed = r->needed && !has_other_way};
 	_cleanup_(buf_release) struct buf b = {0};
 
 	buf_init(&b, 0);
@@ -133,6 +139,7 @@ void room_evicted(struct shepherd *s, unsigned reason)
 
 	r->evicted = reason;
 	r->postponed = 0;
+	r->yields_to_writer = false;
 	if (r->state != ROOM_CALM)
 		return;
 	if (shepherd_on_disk(s)) {
@@ -171,35 +178,72 @@ void room_called(struct shepherd *s)
 		ask(s);
 }
 
+static bool may_freeze_now(const struct shepherd *s)
+{
+	return !s->shares && !preexec_any(s) && !postcopy_under_way(s) && !next_host_is_awaited(s);
+}
+
+/* A try that has failed had its grant. A new program gives up the memory of the old one. */
 static bool waits_for_grant(const struct shepherd *s)
 {
 	const struct wish *w = s->wish;
-	bool is_for_call = (w->nr && w->reason != REASON_EXEC) || w->reason == REASON_SHARED_MEMORY;
-	bool is_urgent = w->room.may_return || threads_signal_held(s) || s->retry->failed;
+	bool is_granted = w->room.may_return || s->retry->failed || w->reason == REASON_EXEC;
+	bool may_not_fit = s->rss >= HELPER_ROOM_SMALL_BYTES || w->room.none;
 
-	return is_for_call && !is_urgent && s->rss >= LARGE_BYTES && !shepherd_on_disk(s) && !spill_is_on(s);
+	return !is_granted && may_not_fit && !shepherd_on_disk(s) && !spill_is_on(s);
+}
+
+/* The kernel lets the writer go on after 45 s, and a guest would then miss its writes. A process on disk does not. */
+bool room_yields_to_writer(const struct shepherd *s)
+{
+	return s->wish->room.yields_to_writer && !shepherd_on_disk(s) && may_freeze_now(s) && !freezer_holds(s->pid);
+}
+
+static void pause_wish(struct shepherd *s)
+{
+	retry_after_thaw(s);
+	if (threads_signal_held(s) && deputy_obeys_end(s))
+		deputy_lost(s, "it was ended while it waited for room at home");
+	if (!threads_signal_held(s) && deputy_idle_all(s) < 0)
+		deputy_lost(s, "a deputy cannot be resumed");
+}
+
+static void await_grant(struct shepherd *s)
+{
+	struct room *r = &s->wish->room;
+
+	pause_wish(s);
+	r->needed |= r->state == ROOM_CALM;
+	if (r->state == ROOM_CALM)
+		ask(s);
+}
+
+static void drop_wish(struct shepherd *s)
+{
+	retry_drop_wish(s);
+	if (deputy_idle_all(s) < 0) /* The wish may have kept them stopped. */
+		deputy_lost(s, "a deputy cannot be resumed");
 }
 
 bool room_admits_wish(struct shepherd *s)
 {
+	struct room *r = &s->wish->room;
 	unsigned reason = s->wish->reason;
-	bool admits = s->wish->room.may_thaw || !shepherd_on_disk(s);
+	bool admits = r->may_thaw || !shepherd_on_disk(s);
 
-	if (waits_for_grant(s)) {
-		retry_after_thaw(s);
-		if (deputy_idle_all(s) < 0)
-			deputy_lost(s, "a deputy cannot be resumed");
-		s->wish->room.needed |= s->wish->room.state == ROOM_CALM;
-		if (s->wish->room.state == ROOM_CALM)
-			ask(s);
+	/* A guest that the disk does not take comes home regardless, unless that may still change. */
+	if (r->yields_to_writer && !room_yields_to_writer(s) && r->postponed++ < POSTPONED_MOST && waits_for_grant(s)) {
+		pause_wish(s);
 		return false;
 	}
-	s->wish->room.may_thaw = s->wish->room.may_return = false;
+	if (waits_for_grant(s) && !r->yields_to_writer) {
+		(s->wish->optional && r->none ? drop_wish : await_grant)(s);
+		return false;
+	}
+	r->may_thaw = r->may_return = r->yields_to_writer = false;
 	if (admits)
 		return true;
-	retry_drop_wish(s);
-	if (deputy_idle_all(s) < 0) /* The wish may have kept them stopped. */
-		deputy_lost(s, "a deputy cannot be resumed");
+	drop_wish(s);
 	room_evicted(s, reason);
 	return false;
 }
@@ -255,6 +299,7 @@ void room_daemon_gone(struct shepherd *s)
 
 	r->daemon_ping_id = 0;
 	r->answer = ROOM_UNANSWERED;
+	r->awaits_daemon_until_ns = MAX(r->awaits_daemon_until_ns, clock_mono_ns() + SHUTDOWN_NS);
 	if (r->state == ROOM_ASKED || r->state == ROOM_ELSEWHERE)
 		decide(s);
 }
@@ -284,11 +329,6 @@ void room_guest_freezes(struct shepherd *s)
 static bool belongs_on_disk(const struct shepherd *s)
 {
 	return s->wish->room.answer == ROOM_UNANSWERED && strcmp(s->facts.comm, KEEPER_COMM) != 0;
-}
-
-static bool may_freeze_now(const struct shepherd *s)
-{
-	return !s->shares && !preexec_any(s) && !postcopy_under_way(s) && !next_host_is_awaited(s);
 }
 
 bool room_wants_disk(const struct shepherd *s)

@@ -9,10 +9,11 @@
 struct room {
 	enum { ROOM_CALM, ROOM_MEASURES, ROOM_ASKED, ROOM_ELSEWHERE } state;
 	enum { ROOM_UNANSWERED, ROOM_GRANTED, ROOM_REFUSED } answer; /* to the last HELPER_ROOM_ASK */
-	bool none; /* The process did not fit when godwitd last said so, asked or not. */
+	bool none; /* The process might not fit when godwitd last said so, asked or not. */
 	bool may_thaw; /* godwitd has granted the memory for one attempt to come home from the disk. */
-	bool needed; /* godwitd is being asked because the guest needs home for a call. */
+	bool needed; /* godwitd is being asked because of the wish that stands. */
 	bool may_return; /* The wish that stands need not wait for room. */
+	bool yields_to_writer; /* There is no grant, and somebody waits to write a file that the guest maps. */
 	uint64_t awaits_daemon_until_ns;
 	unsigned evicted; /* the reason of a host that holds the guest until it is frozen; 0: it does not */
 	bool called; /* somebody here has sent SIGTERM */
@@ -31,8 +32,9 @@ int room_measure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_
 void room_daemon_gone(struct shepherd *s);
 void room_daemon_came(struct shepherd *s);
 /* Every wish to come home passes here. For a process on disk without a grant, this drops the wish, asks godwitd and
- * returns false. It postpones the wish of a large guest that needs home for a call in the same way. */
+ * returns false. It postpones the wish of a guest that may not fit in the same way. */
 bool room_admits_wish(struct shepherd *s);
+bool room_yields_to_writer(const struct shepherd *s); /* STEP_HOME: the guest is to wait on disk instead. */
 void room_guest_freezes(struct shepherd *s); /* the host forgets that it has asked */
 bool room_wants_disk(const struct shepherd *s); /* STEP_STAY: godwitd has not answered for an evicted guest. */
 void room_stay(struct shepherd *s); /* STEP_STAY */

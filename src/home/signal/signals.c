@@ -732,9 +732,10 @@ int signals_fatal_first(const struct deputy *d)
 
 int signals_fatal_behind_pile(const struct deputy *d)
 {
+	bool awaits_room = d->s->wish->room.none;
 	struct inspect now;
 
-	if (!d->signal || !piles_up(d) || inspect_signals(d->t.pid, &now) < 0)
+	if (!d->signal || !(piles_up(d) || awaits_room) || inspect_signals(d->t.pid, &now) < 0)
 		return 0;
 	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
 	for (int sig = 1; sig < _NSIG; sig++)

@@ -25,7 +25,8 @@ enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a si
 bool signals_fatal_waits(const struct deputy *d);
 /* It stands, masked. The signal that came first of those that its own mask lets act, if that ends it. Else 0. */
 int signals_fatal_first(const struct deputy *d);
-/* The number of a signal that ends it, if it holds another only because too many are on their way. Else 0. */
+/* The number of a signal that ends it, if it holds another only because too many are on their way, or because home has
+ * no room. Else 0. */
 int signals_fatal_behind_pile(const struct deputy *d);
 /* A signal for the whole process is the first thread's, if that does not block it; but the kernel passes over a thread
  * that stands before its tracer, as the first one does whenever we have it do something (kernel/signal.c,

@@ -2,8 +2,8 @@
 /*
  * Brings a process away from a host that has to be rid of it. Hosts, a drain of this node and shepherds all come here,
  * and the planner says whether home has room and which host to try otherwise (policy/relief.c).
- * Promise: what does not fit at home is offered to every other node that has room, and else is frozen on disk. Must
- * not: stop a move by hand from a host, or a guest that needs home for a signal.
+ * Promise: what does not fit at home is offered to every other node that has room, and else is frozen on disk. Small
+ * guests, which otherwise do not ask, are told to while they would not all fit. Must not: decide what fits.
  */
 #include "homecoming.h"
 
@@ -20,6 +20,7 @@
 #include "node/core/node.h"
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
+#include "wire/room.h"
 
 #define NO_DISK_NS (10 * NSEC_PER_SEC) /* for which it is not tried again */
 
@@ -84,10 +85,10 @@ static void tell_shepherd(struct tracked *t, enum helper_room room, bool answers
 /* A move for the sake of speed needs the policy's reserve besides: move_count.c. */
 bool homecoming_judges(const struct tracked *t, enum move_cause cause)
 {
-	bool is_thawed = cause == MOVE_THAW || (cause == MOVE_BY_HAND && tracked_on_disk(t));
+	bool is_judged = cause == MOVE_MUST || cause == MOVE_GREW || cause == MOVE_LET_GO || cause == MOVE_THAW ||
+			 cause == MOVE_BY_HAND;
 
-	return (cause == MOVE_MUST || cause == MOVE_GREW || cause == MOVE_LET_GO || is_thawed) && t->host[0] &&
-	       t->shepherd;
+	return is_judged && t->host[0] && t->shepherd;
 }
 
 static int judge_move(struct tracked *t, enum policy_return_op op, enum move_cause cause, struct err *e)
@@ -100,7 +101,12 @@ static int judge_move(struct tracked *t, enum policy_return_op op, enum move_cau
 	/* At a shutdown, the shepherd gets SIGTERM when there is no daemon to ask any more. */
 	if (r == -EBUSY && !t->homecoming.refused)
 		tell_shepherd(t, HELPER_ROOM_NO, false);
-	return r;
+	if (cause != MOVE_BY_HAND)
+		return r;
+	if (r == -EBUSY)
+		(void)err_prefix(
+		    e, "the pages of process %d do not fit at home, so free memory there or name another node", t->pid);
+	return r == -EBUSY ? r : 0; /* A child that was born on its host just now has no size yet. */
 }
 
 int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e)
@@ -286,6 +292,7 @@ static bool is_ordered_home(const struct tracked *t)
 void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 {
 	struct tracked *t = tracked_find(h->node, (pid_t)h->pid);
+	bool has_waited = t && t->homecoming.is_needed;
 	struct err e = {0};
 
 	if (!t || t->shepherd != h)
@@ -303,11 +310,10 @@ void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 		tell_shepherd(t, HELPER_ROOM_YES, true);
 		return;
 	}
-	if (m->needed && !t->homecoming.refused)
-		tty_notice_line(
-		    t, "%s (process %d) needs its home for a call, and waits until another job there ends: %s.",
-		    t->comm, t->pid, e.text);
-	if (!m->evicted && !(m->needed && t->homecoming.refused))
+	if (m->needed && !has_waited)
+		tty_notice_line(t, "%s (process %d) needs its home, and waits until another job there ends: %s.",
+				t->comm, t->pid, e.text);
+	if (!m->evicted && !(m->needed && has_waited))
 		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
 	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, NULL, NULL, &e));
 	tell_shepherd(t, t->homecoming.awaited ? HELPER_ROOM_WAIT : HELPER_ROOM_NO, true);
@@ -318,20 +324,25 @@ void homecoming_moved(struct tracked *t)
 	t->homecoming.is_expected = t->homecoming.awaited = t->homecoming.told = t->homecoming.is_needed = false;
 }
 
-static void look_again(struct node *n, struct tracked *t, void *arg)
+static void look_again(struct node *n, struct tracked *t, void *small_guests_fit)
 {
-	struct err e = {0};
+	bool has_to_ask;
 
-	if (!t->homecoming.refused || !t->host[0] || !t->shepherd || t->move)
+	if (!t->host[0] || !t->shepherd || t->move)
 		return;
+	has_to_ask = !*(bool *)small_guests_fit && t->shepherd->rss < HELPER_ROOM_SMALL_BYTES && !spilling_is_on(t);
 	if (t->homecoming.awaited)
 		tell_shepherd(t, HELPER_ROOM_NO, true);
-	else if (judge(t, POLICY_RETURN_CHECK, false, &e) == 0)
+	else if (has_to_ask && !t->homecoming.refused)
+		tell_shepherd(t, HELPER_ROOM_NO, false);
+	else if (!has_to_ask && t->homecoming.refused && judge(t, POLICY_RETURN_CHECK, false, &(struct err){0}) == 0)
 		tell_shepherd(t, HELPER_ROOM_YES, false);
 	t->homecoming.awaited = false;
 }
 
 void homecoming_second(struct node *n)
 {
-	tracked_each(n, look_again, NULL);
+	bool small_guests_fit = !n->policy || policy_small_guests_fit(n->policy, HELPER_ROOM_SMALL_BYTES);
+
+	tracked_each(n, look_again, &small_guests_fit);
 }

@@ -15,7 +15,7 @@ struct homecoming { /* of one process, for its present stay */
 	uint64_t left_bytes; /* its size at its last offer */
 	bool is_expected; /* the planner has reserved its memory at home */
 	bool is_judged; /* the planner is being asked about it */
-	bool is_needed; /* the guest waits for room at home, to make a call there */
+	bool is_needed; /* the guest waits for room at home, and cannot do without */
 	bool refused; /* its shepherd was told that there is no room */
 	bool awaited; /* its shepherd waits for the end of a move to another node */
 	uint64_t no_disk_ns; /* when it could not be frozen, */

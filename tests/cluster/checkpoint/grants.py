@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
 # check: timeout 300
-"""A process on disk comes home only with memory that a daemon has granted, whoever wants it there.
+"""A process on disk or on a host comes home only with memory that a daemon has granted, whoever wants it there.
 
   grants.py [CASE...]
 """
@@ -25,6 +25,9 @@ f = open('data', 'rb'); shared, private = (mmap.mmap(f.fileno(), 0, how, mmap.PR
 for _ in range(3): print(shared[:3].decode(), private[:3].decode()); stage()'''
 WRITES = '''
 f = open('data', 'r+b'); m = mmap.mmap(f.fileno(), 0); stage(); m[:3] = b'new'; stage()'''
+LARGE = 'ballast = b"x" * (40 << 20)\n'
+CALLS = 'stage(); mmap.mmap(-1, 4096); print("well")'
+DUMPS = 'import resource; resource.setrlimit(resource.RLIMIT_CORE, (1 << 16, 1 << 16)); stage()'
 
 
 @contextlib.contextmanager
@@ -127,7 +130,60 @@ def opener(y: Yard) -> None:
         assert g.finish() == (0, b'')
 
 
-staged.main({**staged.named(goes_back, late_daemon, evicted, opener),
+def guest_waits(g: Staged) -> None:
+    """The second question shows that the first refusal has kept it away."""
+    for _ in range(2):
+        g.y.wait_line(f'asked {g.pid}')
+    assert not promises.trips(g.y, g.p) and not g.p.ended(), 'it has come home'
+
+
+def small_guest(y: Yard) -> None:
+    with Staged(y, CALLS) as g:
+        y.send('room no')
+        y.send(f'crowd {g.pid}')
+        g.move('h2')  # The shepherd has read the earlier message when it answers this order.
+        g.go()
+        guest_waits(g)
+        y.send('room yes')
+        g.ends_as_unmoved()
+
+
+def call_without_daemon(y: Yard) -> None:
+    with Staged(y, LARGE + CALLS.replace('stage();', 'stage(); arrive();')) as g:
+        y.send('room no')
+        with no_daemon(g):
+            g.step()
+        guest_waits(g)
+        y.send('room yes')
+        assert g.finish() == (0, b'well\n')
+
+
+def core_signal(y: Yard, then: int) -> None:
+    """A core file needs the memory at home, but a signal that merely ends the process does not."""
+    with Staged(y, LARGE + DUMPS) as g:
+        y.send('room no')
+        os.kill(g.pid, signal.SIGQUIT)
+        guest_waits(g)
+        if then:
+            os.kill(g.pid, then)
+        else:
+            y.send('room yes')
+        assert g.p.finish(y.pump)[0] == -(then or signal.SIGQUIT)
+
+
+def writer_of_guest(y: Yard) -> None:
+    with Staged(y, LARGE + READS, files={'data': b'old'}) as g:
+        y.send('room no')
+        with subprocess.Popen(['dd', f'of={g.dir}/data', 'conv=notrunc', 'status=none'], stdin=subprocess.PIPE) as dd:
+            logs(g, 'has left h1 for the disk')
+            dd.communicate(b'new', timeout=30)
+        waits_for_grant(g)
+        assert g.finish() == (0, b'old old\nnew new\nnew new\n')
+
+
+staged.main({**staged.named(goes_back, late_daemon, evicted, opener, small_guest, call_without_daemon, writer_of_guest),
+             'signal granted': functools.partial(core_signal, then=0),
+             'signal ended': functools.partial(core_signal, then=signal.SIGTERM),
              'shutdown fatal': functools.partial(shutdown, text='stage()', code=-signal.SIGTERM),
              'shutdown caught': functools.partial(shutdown, text=HANDLES, code=-signal.SIGKILL),
              **{f'writer {a} {b}': functools.partial(writer, first=a, then=b) for a in ('home', 'h1') for b in ('home', 'h2')}})

@@ -33,6 +33,7 @@ has "its owner can read why" "stays on n2 instead of n1: it needs" "$(on n1 godw
 lives bystander
 
 echo "# whoever asks"
+says "its owner" 3 "free memory there or name another node: it needs" on n1 godwit migrate "$pid" home
 says "a drain from afar" 3 "guest $pid (python3) of n1: it needs" on n3 godwit node drain n2 --wait --timeout 5m
 order n2 undrain
 says "expel" 3 "guest $pid (python3) of n1: it needs" on n2 godwit node expel --wait --timeout 5m

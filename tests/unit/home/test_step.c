@@ -201,8 +201,19 @@ bool disk_has_signal(const struct shepherd *s)
 	return false;
 }
 
-void disk_take_evicted(struct shepherd *s)
+bool room_yields_to_writer(const struct shepherd *s)
 {
+	return false;
+}
+
+bool room_wants_disk(const struct shepherd *s)
+{
+	return false;
+}
+
+bool disk_take(struct shepherd *s, const char *why)
+{
+	return false;
 }
 
 void disk_wake(struct shepherd *s)

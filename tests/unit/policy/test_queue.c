@@ -339,6 +339,22 @@ static void it_does_not_wait_for_a_job_that_may_be_waiting_for_it(void **state)
 	assert_true(may_return_for_a_call(7, 6 * GIB));
 }
 
+static void small_guests_count_together(void **state)
+{
+	const struct policy *home;
+
+	begin(2);
+	home = story.cluster->node[0].policy;
+	story.foreign_bytes = 9 * GIB;
+	pass(1);
+	for (int64_t pid = 1; pid <= 50; pid++) {
+		const struct policy_task guest = {.pid = JOBS + pid, .rss = 20 * MIB, .host = "n1"};
+
+		(void)step(0, (struct policy_event){.type = POLICY_EV_TASK, .task = guest});
+		assert_int_equal(policy_small_guests_fit(home, 32 * MIB), pid <= 46);
+	}
+}
+
 static bool may_return_for_speed(int64_t pid, uint64_t bytes)
 {
 	const struct policy_task guest = {.pid = pid, .job = pid, .rss = bytes, .own_bytes = bytes, .host = "n1"};
@@ -508,6 +524,7 @@ int main(void)
 	    cmocka_unit_test(a_blocked_host_is_awaited_for_five_minutes),
 	    cmocka_unit_test(a_guest_that_needs_home_waits_for_its_room_and_comes_first),
 	    cmocka_unit_test(it_does_not_wait_for_a_job_that_may_be_waiting_for_it),
+	    cmocka_unit_test(small_guests_count_together),
 	    cmocka_unit_test(a_guest_returns_for_speed_only_if_it_fits_when_it_has_grown),
 	    cmocka_unit_test(a_pause_of_an_earlier_daemon_ends_when_home_has_room),
 	    cmocka_unit_test(a_stopped_job_keeps_nobody_waiting),
