@@ -16,6 +16,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "family_mark.h"
 #include "file.h"
 #include "sock_diag.h"
 #include "unfinished.h"
@@ -182,6 +183,17 @@ static bool have_same_user(pid_t a, pid_t b)
 	return proc_read_uids(a, of_a, groups) == 0 && proc_read_uids(b, of_b, groups) == 0 && of_a[0] == of_b[0];
 }
 
+/* The family of an interactive shell is more than one job. Its editors start their helpers in other sessions. */
+static bool are_of_one_job(const struct proc_stat *a, const struct proc_stat *b)
+{
+	struct family_mark of_a, of_b;
+	struct proc_stat root;
+
+	if (!family_mark_read(a->pid, &of_a) || !family_mark_read(b->pid, &of_b) || of_a.root != of_b.root)
+		return false;
+	return a->session == b->session || proc_read_stat(of_a.root, &root) < 0 || !is_interactive_shell(&root);
+}
+
 /* ---- which readers are killed ---------------------------------------------------------------------------------- */
 
 static int socket_option(int fd, int name)
@@ -220,7 +232,7 @@ static bool is_own(const struct process *p, const struct open_file *f)
 }
 
 /* A socket serves others if it listens, or is the process's own connection to another process. One that the writer has
- * as well is merely being handed down. */
+ * as well is merely being handed down. A worker may call its master for work, but the job itself calls as a client. */
 static bool is_serving_socket(const struct process *p, const struct open_file *f, dev_t dev,
 			      const struct process *writer)
 {
@@ -230,6 +242,8 @@ static bool is_serving_socket(const struct process *p, const struct open_file *f
 	if (copy < 0 || socket_option(copy, SO_ACCEPTCONN) == 1)
 		return true;
 	if (!is_own(p, f) || socket_option(copy, SO_TYPE) == SOCK_DGRAM || find_file(writer, dev, f->ino, O_RDONLY))
+		return false;
+	if (are_of_one_job(&p->st, &writer->st) && sock_diag_is_outgoing(copy, f->ino))
 		return false;
 	return sock_diag_unix_peer(f->ino, &peer) < 0 || !find_file(p, dev, peer, O_RDONLY);
 }

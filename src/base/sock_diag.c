@@ -10,8 +10,11 @@
 #include <linux/unix_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+
+#include "file.h"
 
 union address {
 	struct sockaddr any;
@@ -74,7 +77,7 @@ static void put_address(const union address *from, uint16_t *port, uint32_t to[4
 		memcpy(to, &from->v6.sin6_addr, sizeof(from->v6.sin6_addr));
 }
 
-/* The socket that has these two addresses. Where there is none, the kernel gives a listener of that port. */
+/* The socket that has these two addresses. Where there is none, -ENOENT, and *ret is the port's listener or 0. */
 static int find_by_addresses(const union address *own, const union address *other, ino_t *ret)
 {
 	struct question q = {.tcp = {.sdiag_family = (uint8_t)own->any.sa_family,
@@ -107,4 +110,29 @@ int sock_diag_tcp_peer(int fd, ino_t ino, ino_t *ret)
 	r = find_by_addresses(&other, &own, &found);
 	*ret = r < 0 ? 0 : found;
 	return r == -ENOENT ? 0 : r == 0 && !found ? -EAGAIN : r;
+}
+
+static bool is_ephemeral(uint16_t port)
+{
+	char range[32];
+
+	return file_read_small("/proc/sys/net/ipv4/ip_local_port_range", range, sizeof(range)) > 0 &&
+	       port >= strtol(range, nullptr, 10);
+}
+
+/* An accepted socket has the name or port of its listener, and neither end of a socket pair has a name. */
+bool sock_diag_is_outgoing(int fd, ino_t ino)
+{
+	union address own = {}, other = {};
+	socklen_t own_size = sizeof(own), other_size = sizeof(other);
+	ino_t found;
+
+	if (getsockname(fd, &own.any, &own_size) < 0 || getpeername(fd, &other.any, &other_size) < 0)
+		return false;
+	if (own.any.sa_family == AF_UNIX)
+		return own_size == sizeof(sa_family_t) && other_size > sizeof(sa_family_t);
+	if (!is_ephemeral(ntohs(own.v4.sin_port)) || find_by_addresses(&own, &other, &found) < 0 || found != ino)
+		return false;
+	other.v4.sin_port = 0;
+	return find_by_addresses(&own, &other, &found) == -ENOENT && !found;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The inode at the other end of a connected socket, by sock_diag(7).
+ * The inode at the other end of a connected socket, and which end has called, by sock_diag(7).
  * Promise: a peer on this machine is never taken for one elsewhere, unless address translation hides it.
  */
 #ifndef GODWIT_BASE_SOCK_DIAG_H
@@ -14,5 +14,7 @@
  * say. A TCP peer on another machine has the inode 0. */
 int sock_diag_unix_peer(ino_t own, ino_t *ret) _must_check_;
 int sock_diag_tcp_peer(int fd, ino_t ino, ino_t *ret) _must_check_;
+/* Tells whether the socket's holder has made the connection as a client. Returns false in doubt. */
+bool sock_diag_is_outgoing(int fd, ino_t ino);
 
 #endif

@@ -21,6 +21,17 @@ WRITER = f'{BUILD}/tests/lib/lost-writer'
 LOOP = f'for i in $({WRITER} $$); do :; done'
 POPEN = f'os.popen("exec {WRITER}").read()'
 CAPTURE = f'subprocess.run("{WRITER}", stdout=subprocess.PIPE, %s)'
+FAMILY_MARK = (0x1d7 << 22 | 1) << 22  # The root is pid 1: src/base/family_mark.c.
+TCP_CLIENT = 'c = socket.create_connection(("127.0.0.1", int(os.environ["PORT"])))'
+UNIX_CLIENT = 'c = socket.socket(socket.AF_UNIX); c.connect("database")'
+# The child keeps only the connection that it has accepted.
+WORKER = ('s = socket.socket(%s); s.bind(%r); s.listen(); c = socket.socket(s.family); c.connect(s.getsockname()); a = s.accept()\n'
+          'if os.fork(): os._exit(os.wait()[1] != 0)\n'
+          f's.close(); c.close(); {POPEN}')
+
+
+def job(argv):
+    return ['prlimit', f'--locks={FAMILY_MARK}:', *argv]
 
 
 def python(code):
@@ -49,8 +60,13 @@ FAIL = scripts('bash') | scripts('dash') | {
     'further pipes': python(f'pipes = os.pipe(), os.pipe(); {POPEN}'),
     'an event loop': python(f'loop = asyncio.new_event_loop(); {POPEN}'),
     'a socket for the log': python(f'log = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); {POPEN}'),
+    'a job with a TCP connection': job(python(f'{TCP_CLIENT}; {POPEN}')),
+    'a job with a Unix connection': job(python(f'{UNIX_CLIENT}; {POPEN}')),
 }
 SURVIVE = {
+    'a worker that has called its master': python(f'{TCP_CLIENT}; {POPEN}'),
+    'a job that serves by TCP': job(python(WORKER % ('socket.AF_INET', ('127.0.0.1', 0)))),
+    'a job that serves by a Unix socket': job(python(WORKER % ('socket.AF_UNIX', 'service'))),
     'a listener': python(f's = socket.create_server(("127.0.0.1", 0)); {POPEN}'),
     'a listener with many files': python(f's = socket.create_server(("127.0.0.1", 0)); files = [open("/dev/null") for _ in range(9)]\n'
                                          f'r, w = os.pipe(); os.set_inheritable(r, True); subprocess.Popen("{WRITER}", stdout=w); os.close(w); os.wait()'),
@@ -97,6 +113,8 @@ def at_prompt(shell, line, prompt=b'ready> ', second=b'echo ali""ve'):
 
 def run(argv):
     os.chdir(tempfile.gettempdir())
+    databases = socket.create_server(('127.0.0.1', 0)), socket.create_server('database', family=socket.AF_UNIX)
+    os.environ['PORT'] = str(databases[0].getsockname()[1])
     wrong = [name for name, command in FAIL.items() if status(command) != -signal.SIGKILL]
     wrong += [name for name, command in SURVIVE.items() if status(command) != 0]
     for shell in ['bash', '--norc'], ['dash'], ['zsh', '-f']:
