@@ -30,7 +30,7 @@ endforeach
 doc_dir = get_option('datadir') / 'doc' / 'godwit'
 install_data('../README.md', '../SECURITY.md', install_dir : doc_dir)
 install_subdir('../docs', install_dir : doc_dir, exclude_directories : ['man'])
-foreach helper : scdoc.found() ? ['shepherd', 'agent', 'execd', 'executor', 'files', 'gate', 'opener', 'hook'] : []
+foreach helper : scdoc.found() ? ['shepherd', 'agent', 'execd', 'executor', 'files', 'gate', 'watcher', 'opener', 'hook'] : []
   install_symlink('godwit-@0@.8'.format(helper), pointing_to : 'godwit-launcher.8', install_dir : get_option('mandir') / 'man8')
 endforeach
 foreach part : scdoc.found() ? ['keys', 'courier', 'metrics'] : []

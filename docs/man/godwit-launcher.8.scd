@@ -2,7 +2,7 @@ godwit-launcher(8)
 
 # NAME
 
-godwit-launcher, godwit-shepherd, godwit-agent, godwit-execd, godwit-executor, godwit-files, godwit-gate, godwit-opener, godwit-hook - the helpers of a Godwit node
+godwit-launcher, godwit-shepherd, godwit-agent, godwit-execd, godwit-executor, godwit-files, godwit-gate, godwit-watcher, godwit-opener, godwit-hook - the helpers of a Godwit node
 
 # SYNOPSIS
 
@@ -27,6 +27,9 @@ the daemon's user alone. You never start these helpers by hand:
 
 *godwit-gate*
 	makes a program that writes a file wait until other nodes have stopped reading their copies.
+
+*godwit-watcher*
+	tells a user's *godwit run --retry* which files its command appends to.
 
 *godwit-opener*
 	opens files of shared file systems, and temporary files, for a guest, as the guest's user.

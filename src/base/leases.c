@@ -139,8 +139,7 @@ static int register_lease(enum gate_type type, int fd)
 	return gate.answer_is_due ? -ENOLCK : gate.answer;
 }
 
-/* fanotify opens the file for the gate, and refuses the opener if that fails. So no server may have a say in it. */
-static bool is_local(int fd)
+bool lease_is_local(int fd)
 {
 	static const uint32_t others[] = {0x2fc12fc1 /* ZFS */, 0xca451a4e /* bcachefs */, F2FS_SUPER_MAGIC,
 					  SQUASHFS_MAGIC, EROFS_SUPER_MAGIC_V1};
@@ -161,7 +160,7 @@ static int take(enum gate_type type, int fd)
 {
 	int r;
 
-	if (!is_local(fd))
+	if (!lease_is_local(fd))
 		return -ENOLCK;
 	(void)pthread_mutex_lock(&gate.lock);
 	r = register_lease(type, fd);

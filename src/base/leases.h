@@ -36,6 +36,8 @@ void lease_gate_connect(const char *run_dir);
 /* Gives a forked child a connection of its own, without privilege. The parent keeps its leases. */
 void lease_gate_forked(void);
 
+/* fanotify opens a file for its listener, and refuses the opener if that fails. So no server may have a say in it. */
+bool lease_is_local(int fd);
 /* Takes a read lease on fd. -EAGAIN: the file is open for writing. -ENOLCK: there is no gate, or the file is not on a
  * local file system. Or another -errno. */
 int lease_take(int fd) _must_check_;

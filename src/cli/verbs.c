@@ -138,7 +138,7 @@ const struct cli_verb cli_verbs[] = {
 			"process group. The exit code is that of the last try, but 137 instead of 0 if that try has had a loss.\n\n"
 			"Before another try, inherited files get back their position. What the lost try has written to one by > moves to FILE.lost-XXXXXX, which is "
 			"removed if the last try writes the same. Otherwise it stays, and the exit code is 74 instead of 0, unless the file is also standard error. "
-			"The command does not begin again after it has written to a pipe or socket, to a file by >>, or to a file that others may have written to. "
+			"The command does not begin again after it has written to a pipe or socket, to a file by >> or by an append of its own, or to a file that others may have written to. "
 			"With --repeat-output it does, and standard output and error are left as they are; that suits a command that resumes by itself. "
 			"Output to a terminal or the journal always repeats. The command also "
 			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "

@@ -25,6 +25,7 @@
 #include "memory.h"
 #include "requests.h"
 #include "shares.h"
+#include "watchers.h"
 
 #define CLIENTS_MAX 8
 #define REQUEST_MAX 16384 /* bytes; the longest request is shorter */
@@ -195,6 +196,7 @@ static int run_launcher(struct launcher *l, struct err *e)
 	if (r < 0 && geteuid() == 0)
 		log_info("the launcher and shepherds have no protection from the OOM killer: %s", strerror(-r));
 	children_start_gate(l);
+	watchers_listen(l);
 	children_start_files(l);
 	log_info("ready in %s for user id %u", l->run, l->user);
 	return loop_run(l->loop);

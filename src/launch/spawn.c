@@ -93,17 +93,18 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 }
 
 /* Shepherds and agents can never have more than these, whatever they execute. */
-static void bound_rights(void)
+static void bound_rights(const char *program)
 {
 	static const uint64_t needed = 1ULL << CAP_SYS_PTRACE | 1ULL << CAP_SYS_ADMIN | 1ULL << CAP_SETUID |
 				       1ULL << CAP_SETGID | 1ULL << CAP_KILL | 1ULL << CAP_CHOWN |
 				       1ULL << CAP_DAC_OVERRIDE | 1ULL << CAP_SYS_NICE | 1ULL << CAP_SYS_RESOURCE |
 				       1ULL << CAP_SYS_TIME | 1ULL << CAP_SETPCAP | 1ULL << CAP_CHECKPOINT_RESTORE |
 				       1ULL << CAP_LEASE;
+	uint64_t kept = needed | (strcmp(program, "godwit-watcher") ? 0 : 1ULL << CAP_DAC_READ_SEARCH);
 	int cap;
 
 	for (cap = 0; prctl(PR_CAPBSET_READ, cap, 0, 0, 0) >= 0; cap++) /* -EINVAL: the kernel knows no more */
-		if (!(needed >> cap & 1))
+		if (!(kept >> cap & 1))
 			(void)prctl(PR_CAPBSET_DROP, cap, 0, 0, 0);
 }
 
@@ -131,7 +132,7 @@ static void leave_room_for_stacks(void)
 	if (kind == HELPER || kind == OPENER)
 		prompt_raise(0, NULL);
 	if (kind != USERS)
-		bound_rights();
+		bound_rights(basename(argv[0]));
 	if (kind != USERS && !strcmp(basename(argv[0]), "godwit-agent"))
 		leave_room_for_stacks();
 	for (sig = 1; sig < NSIG; sig++)

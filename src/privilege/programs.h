@@ -14,6 +14,7 @@ enum own_program {
 	OWN_INIT,
 	OWN_OPENER,
 	OWN_GATE,
+	OWN_WATCHER,
 	OWN__MAX
 };
 

@@ -3,12 +3,20 @@
 #include "own_files.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/clock.h"
+#include "base/env.h"
+#include "base/sock.h"
 #include "base/unfinished.h"
 #include "cli/core/out.h"
+
+#define REPEAT_ADVICE "--repeat-output allows lines to repeat"
+
+static constexpr uint64_t WATCHER_NS = 10 * NSEC_PER_SEC;
 
 /* A file as a lost try has left it. */
 struct left_file {
@@ -17,13 +25,18 @@ struct left_file {
 	char path[];
 };
 
-static int list = -1;
+static int list = -1, watcher = -1;
+static struct err objection;
 static off_t list_read;
 static struct left_file *left_files;
 
 void own_files_watch(void)
 {
+	char path[PATH_MAX];
+
 	list = unfinished_list_new();
+	(void)snprintf(path, sizeof(path), "%s/" WATCHER_SOCKET, env_run_dir());
+	watcher = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 }
 
 static bool is_untouched(const struct left_file *f)
@@ -42,28 +55,80 @@ static bool is_known(const char *path)
 	return false;
 }
 
+/* Returns what recv(2) does. The watcher sends only the used part of a record. */
+static ssize_t hear_watcher(struct unfinished_file *ret)
+{
+	*ret = (struct unfinished_file){};
+	return recv(watcher, ret, sizeof(*ret) - 1, MSG_DONTWAIT);
+}
+
+void own_files_begin_try(void)
+{
+	struct unfinished_file answer;
+
+	if (watcher < 0)
+		return;
+	if (sock_send_fd(watcher, "", 1, -1) < 0 || sock_wait(watcher, POLLIN, clock_mono_ns() + WATCHER_NS) < 0 ||
+	    hear_watcher(&answer) <= 0)
+		(void)close(take_fd(&watcher));
+}
+
+static int judge(const struct unfinished_file *file, struct err *e)
+{
+	struct left_file *f;
+	struct stat st;
+
+	if (stat(file->path, &st) < 0 || is_known(file->path))
+		return 0;
+	if (file->is_appended) {
+		bool adds_nothing = !st.st_size || st.st_size == file->size_before;
+
+		return adds_nothing ? 0 : err_set(e, -EBUSY, "it was appending to %.200s; " REPEAT_ADVICE, file->path);
+	}
+	f = malloc(sizeof(*f) + strlen(file->path) + 1);
+	if (!f)
+		return err_set(e, -ENOMEM, "there is no memory");
+	*f = (struct left_file){left_files, st};
+	memcpy(f->path, file->path, strlen(file->path) + 1);
+	left_files = f;
+	return 0;
+}
+
+/* Takes all that the watcher has told of this try, and keeps the first objection to a further one. */
+static void hear_all(void)
+{
+	struct unfinished_file file;
+	ssize_t n;
+
+	while ((n = hear_watcher(&file)) > 0) {
+		if (file.is_refused)
+			(void)err_set(&objection, -EEXIST, "it was about to append to %.200s again; " REPEAT_ADVICE,
+				      file.path);
+		else if (!objection.code)
+			(void)judge(&file, &objection);
+	}
+	if (watcher >= 0 && (n == 0 || errno != EAGAIN) && !objection.code)
+		(void)err_set(&objection, -EBUSY, "it may have appended to files unseen; " REPEAT_ADVICE);
+}
+
+const char *own_files_refusal(void)
+{
+	hear_all();
+	return objection.code == -EEXIST ? objection.text : nullptr;
+}
+
 int own_files_allow_retry(struct err *e)
 {
 	struct unfinished_file file;
 
-	for (; pread(list, &file, sizeof(file), list_read) == sizeof(file); list_read += sizeof(file)) {
-		struct left_file *f;
-		struct stat st;
-
+	hear_all();
+	for (; !objection.code && pread(list, &file, sizeof(file), list_read) == sizeof(file);
+	     list_read += sizeof(file)) {
 		file.path[sizeof(file.path) - 1] = '\0';
-		if (stat(file.path, &st) < 0 || is_known(file.path) || (file.is_appended && !st.st_size))
-			continue;
-		if (file.is_appended)
-			return err_set(e, -EBUSY, "it was appending to %.200s; --repeat-output allows lines to repeat",
-				       file.path);
-		f = malloc(sizeof(*f) + strlen(file.path) + 1);
-		if (!f)
-			return err_set(e, -ENOMEM, "there is no memory");
-		*f = (struct left_file){left_files, st};
-		memcpy(f->path, file.path, strlen(file.path) + 1);
-		left_files = f;
+		(void)judge(&file, &objection);
 	}
-	return 0;
+	*e = objection;
+	return e->code;
 }
 
 bool own_files_are_finished(void)

@@ -12,6 +12,9 @@
 
 /* Until this is called, the other functions find nothing. */
 void own_files_watch(void);
+void own_files_begin_try(void);
+/* After a try that was not lost. Returns why it was ended before it could repeat lines, or nullptr if it was not. */
+const char *own_files_refusal(void);
 /* Before a try, and after all of the last one has ended. Returns -errno with e if there must be no further try. */
 [[nodiscard]] int own_files_allow_retry(struct err *e);
 /* After the last try. Names each file that is still half written on standard error, and then returns false. */

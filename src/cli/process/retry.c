@@ -222,6 +222,20 @@ static bool prepare_next(struct attempt *t, const json_t *lost, unsigned n, unsi
 	return r == 0;
 }
 
+/* The watcher kills only one process of a try that would repeat lines. Returns false if it has not. */
+static bool end_if_refused(void)
+{
+	_cleanup_free_ char *why = nullptr;
+	const char *refusal = own_files_refusal();
+
+	if (!refusal)
+		return false;
+	(void)end_rest();
+	why = out_safe(refusal);
+	(void)fprintf(stderr, "godwit: the new try is ended, as %s\n", why ?: "lines would repeat");
+	return true;
+}
+
 /* After Ctrl-C nobody is to wait for the daemon, unless the command has ended as a lost one does. */
 static bool may_be_lost(const struct attempt *t)
 {
@@ -288,6 +302,7 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 			(void)fprintf(stderr, "godwit: the command will not begin again if it is lost, as %s\n",
 				      e.text);
 		cut_output_note_start();
+		own_files_begin_try();
 		if (try_once(cx, begin, &t, &e) < 0) {
 			(void)cli_fail(&e);
 			return CLI_SELF;
@@ -298,6 +313,8 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 		before = t.pid;
 		if (was_lost && prepare_next(&t, lost, n, again))
 			continue;
+		if (!was_lost && n > 1)
+			was_lost = end_if_refused();
 		if (!was_lost && t.status && unknown.code)
 			(void)fprintf(stderr, "godwit: the command does not begin again: %s\n", unknown.text);
 		if (t.begun && cli_given(cx, "report"))

@@ -11,7 +11,7 @@ set -u
 # job FIRST SECOND: runs FIRST and waits on n2; the second try runs SECOND.
 cat >"$work/job" <<'J'
 #!/bin/bash
-exec godwit run --home --pin --retry 1 ${REPEAT:+--repeat-output} bash -c 'mkdir tried 2>/dev/null || { eval "$2"; exit; }
+exec godwit run --home --pin --checkpoints 0 --retry 1 ${REPEAT:+--repeat-output} bash -c 'mkdir tried 2>/dev/null || { eval "$2"; exit; }
 	eval "$1"; exec perl -e "open F, q(>own); print F \$\$; close F; sleep 1000"' - "$@"
 J
 chmod +x "$work/job"
@@ -43,6 +43,16 @@ with silent 'job "echo godwit: of another job; echo Killed" "echo two" >>in'
 with both 'job "read -r; echo 7 >&0" cat <>in >got'
 with opened 'job "exec >>in; echo one" "echo two >>in"'
 with reopened 'REPEAT=1 job "exec >>in; echo one" "echo two >>in"'
+with closed 'job "for i in 4 5; do echo \$i >>in; done" "echo 4 >>in"'
+with closing 'REPEAT=1 job "echo 4 >>in" "echo 4 >>in"'
+# Another directory is watched once the job has written there. A mark is visible in the watcher's fdinfo.
+with below 'job "mkdir sub; : >sub/first; until grep -qs \"ino:\$(printf %x \$(stat -c %i sub)) \" /proc/\$(pgrep -ox godwit-watcher)/fdinfo/*
+	do :; done; /bin/echo one >>sub/log" "echo one >>sub/log"'
+with recreated 'job "echo one >got; echo two >>got" "echo one >got; echo two >>got; echo three >>got"'
+with headed 'job "echo head >got; echo one >>got" "echo one >>got; echo two >>got"'
+with locked 'job "flock 5 5>>in; echo x >>gone; rm gone; mkfifo fifo; cat fifo >/dev/null & echo x >>fifo" "echo two >got"'
+with neighbour '{ until [ -e own ]; do :; done; echo other >>in; : >written; } & job : "echo two >>in"'
+with user 'chown -R 65534 .; exec setpriv --reuid=65534 --regid=65534 --clear-groups job "echo 4 >>in" "echo 4 >>in"'
 with skipped 'job "exec >got; echo one" "test -e got"'
 with rewritten 'job "exec >got; echo one" "echo two >got"'
 with visitor 'job "echo one" "echo two" >got'
@@ -80,6 +90,7 @@ for name in "${names[@]}"; do
 done
 echo other >>"$work/visitor/got"
 wait_quietly 60 test -e "$work/sibling/written"
+wait_quietly 60 test -e "$work/neighbour/written"
 echo ': >read' >"$work/background/keys"
 wait_quietly 60 test -e "$work/background/read"
 godwit sandbox kill n2 all
@@ -114,6 +125,16 @@ grep -q "may have been read" "$work/unread/err" || left unread 0 got "1 2 3" # a
 left opened 137 in "1 2 3 one"
 told opened "it was appending to"
 left reopened 0 in "1 2 3 one two"
+left closed 137 in "1 2 3 4 5"
+told closed "it was appending to $work/closed/in"
+left closing 0 in "1 2 3 4 4"
+left below 137 sub/log "one"
+left recreated 0 got "one two three"
+left headed 137 got "head one"
+told headed "it was about to append to $work/headed/got again"
+left locked 0 got "two"
+left neighbour 0 in "1 2 3 other two"
+left user 137 in "1 2 3 4"
 left skipped 74 got "one"
 told skipped "no later try has touched it"
 left rewritten 0 got "two"
@@ -134,10 +155,18 @@ wait_for "its output repeats" 60 grep -q "standard output (a terminal)" "$work/u
 wait_for "what the shell has read is no obstacle" 60 test -e "$work/background/again"
 echo exit >"$work/background/keys"
 
+echo "# a watcher ends while a file of its directory is being opened"
+start opener n1 perl -e 'open F, "<$ARGV[0]" while 1' "$work/opener/out"
+for end in : : : 'kill -KILL $(pgrep -x godwit-watcher)'; do
+	on n1 env -C "$work/opener" godwit run --home --pin --retry 1 sh -c "$end"
+	wait_for "it is gone after $end" 20 on n1 sh -c '! pgrep -x godwit-watcher'
+done
+on n1 kill -KILL "$pid"
+
 echo "# many jobs that read a pipe"
 start many n1 bash -c 'sleep 1000 | { for i in $(seq 40); do godwit run --home --retry 1 sleep 1004 <&0 & done; wait; }'
 wait_for "all run" 60 on n1 sh -c '[ "$(pgrep -cfx "sleep 1004")" = 40 ]'
 instances=$(on n1 sh -c 'for p in $(pgrep -x godwit); do ls -l /proc/$p/fd; done | grep -c inotify')
 if [ "$instances" -le 32 ]; then ok "they leave inotify instances"; else bad "they take $instances inotify instances"; fi
-expect "only the caller's losses that were not made good are shown" n1 Cluster '{}' "len(r['lost']) + 1 == $(cat "$work"/*/{err,got} | grep -ac 'it does not begin again')"
+expect "only the caller's losses that were not made good are shown" n1 Cluster '{}' "len(r['lost']) + 2 == $(cat "$work"/*/{err,got} | grep -ac 'it does not begin again')"
 result

@@ -25,7 +25,7 @@ runs() {
 }
 # shellcheck disable=SC2329 # called by wait_quietly
 has_rights() { [ "$(rights "$1" "pgrep -nx $2")" = "$3" ]; }
-CHOWN=0 DAC_OVERRIDE=1 KILL=5 SETUID=7 PTRACE=19 ADMIN=21 NICE=23 LEASE=28 RESTORE=40
+CHOWN=0 DAC_OVERRIDE=1 DAC_READ_SEARCH=2 KILL=5 SETUID=7 PTRACE=19 ADMIN=21 NICE=23 LEASE=28 RESTORE=40
 bounding=0x$(awk '/^CapBnd/ { print $2 }' /proc/self/status)
 inherited=$(awk '/^NoNewPrivs/ { print $2 }' /proc/self/status)
 
@@ -34,6 +34,9 @@ daemon=$(id -nu godwit 2>/dev/null || echo nobody)
 set_config n1 '[node]' 'metrics = :9117'
 godwit sandbox kill n1 daemon
 wait_for "n1 serves metrics" 60 on n1 pgrep -x godwit-metrics
+start retried n1 -u games godwit run --home --pin --retry 1 sleep 1000
+runs n1 godwit-watcher root 1 $DAC_READ_SEARCH $KILL $PTRACE $ADMIN
+on n1 kill "$pid"
 steady job n1 -u games
 wait_for "a process is away" 60 on n1 godwit migrate "$pid" n2
 runs n1 godwitd "$daemon" 1
