@@ -346,8 +346,7 @@ static void group_killed(void)
 	compute(a_while());
 	(void)noted(kill(-pid, signo));
 	note_end(pid);
-	if (!threaded) /* see docs/differences.md */
-		(void)noted(poll(&(struct pollfd){.fd = ends[0]}, 1, SURVIVOR_MS));
+	(void)noted(poll(&(struct pollfd){.fd = ends[0]}, 1, SURVIVOR_MS));
 	(void)kill(-pid, SIGKILL);
 	(void)close(ends[0]);
 }

@@ -715,6 +715,15 @@ bool signals_fatal_waits(const struct deputy *d)
 	return false;
 }
 
+int signals_default_under_way(const struct deputy *d)
+{
+	int sig = tracee_stands_before(&d->t);
+
+	if (sig)
+		return signals_fatal_waits(d) ? sig : 0;
+	return d->signals->left_at == d->t.stops ? d->signals->left : 0;
+}
+
 int signals_fatal_first(const struct deputy *d)
 {
 	struct inspect now;

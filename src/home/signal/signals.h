@@ -23,6 +23,8 @@ struct deputy_signals *signals_new_thread(void);
 
 enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a signal */
 bool signals_fatal_waits(const struct deputy *d);
+/* The signal that the thread has taken and that is about to end the process, or to stop it. Else 0. */
+int signals_default_under_way(const struct deputy *d);
 /* It stands, masked. The signal that came first of those that its own mask lets act, if that ends it. Else 0. */
 int signals_fatal_first(const struct deputy *d);
 /* The number of a signal that ends it, if it holds another only because too many are on their way, or because home has

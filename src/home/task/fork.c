@@ -28,6 +28,7 @@
 #include "home/memory/mappings.h"
 #include "home/orders.h"
 #include "home/move/precopy.h"
+#include "home/signal/signals.h"
 #include "home/step.h"
 #include "home/loan/signals.h"
 #include "threads.h"
@@ -342,10 +343,10 @@ static bool has_missed_signal(const struct deputy *d, const struct tracee *child
 {
 	uint64_t sent = tracee_sent_signals(&d->t) & ~d->t.saved_mask;
 
-	for (size_t i = 0; i < d->s->threads_n; i++) { /* another thread may have taken one that ends jobs */
-		int sig = tracee_stands_before(&d->s->threads[i]->t);
+	for (size_t i = 0; i < d->s->threads_n; i++) { /* another thread may have taken one that ends it */
+		int sig = signals_default_under_way(d->s->threads[i]);
 
-		if (sig == SIGHUP || sig == SIGINT || sig == SIGQUIT || sig == SIGTERM)
+		if (sig)
 			sent |= 1ULL << (sig - 1);
 	}
 	return sent && (sent & ~tracee_sent_signals(child));
