@@ -1,41 +1,51 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit-agent: takes one order from godwitd, and looks after one guest until it leaves or ends.
- * Promise: ends, and the guest with it, when the link is lost or no process comes. Must not: be started by hand.
+ * godwit-agent takes one order from godwitd, and serves one guest until that leaves or ends.
+ * Promise: the agent ends, and the guest with it, when the link is lost or no process arrives.
+ * Must not: be started by hand.
  */
-#include "guest/cache/epoch.h"
-#include "guest/signal/actions.h"
-#include "guest/cache/cache.h"
-#include "guest/loan/loans.h"
-#include "guest/memory/exclusive_shm.h"
-#include "guest/time/clock.h"
-#include "guest/time/cputime.h"
-#include "guest/task/family.h"
-#include "guest/memory/file_pages.h"
-#include "guest/time/futex_timeout.h"
-#include "guest/core/heartbeat.h"
-#include "guest/core/link.h"
-#include "guest/move/look_ahead.h"
-#include "guest/memory/mappings.h"
-#include "guest/task/nice.h"
+#include "child.h"
+#include "dispatch.h"
+#include "heartbeat.h"
+#include "messages.h"
 #include "orders.h"
-#include "guest/move/postcopy.h"
-#include "guest/move/spill.h"
-#include "guest/memory/shared_objects.h"
-#include "guest/core/stats.h"
 #include "step.h"
-#include "guest/task/stops.h"
+#include "guest/cache/cache.h"
+#include "guest/core/cpu_share.h"
+#include "guest/core/daemon.h"
+#include "guest/core/epoch.h"
+#include "guest/core/family.h"
+#include "guest/core/link.h"
+#include "guest/core/sigactions.h"
+#include "guest/core/stats.h"
+#include "guest/loan/loans.h"
 #include "guest/memory/dedup.h"
+#include "guest/memory/exclusive_shm.h"
+#include "guest/memory/file_pages.h"
+#include "guest/memory/mappings.h"
+#include "guest/memory/paging.h"
+#include "guest/memory/postcopy.h"
+#include "guest/mmap/shared_objects.h"
+#include "guest/move/look_ahead.h"
+#include "guest/spill/spill.h"
+#include "guest/task/cputime.h"
+#include "guest/task/fork.h"
+#include "guest/task/nice.h"
+#include "guest/task/stops.h"
+#include "guest/time/clock.h"
+#include "guest/time/futex_timeout.h"
 
 #include <errno.h>
 #include <getopt.h>
 #include <setjmp.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include "base/clock.h"
 #include "base/env.h"
+#include "base/fault.h"
 #include "base/log.h"
 #include "base/prompt.h"
 #include "base/oom.h"
@@ -44,15 +54,16 @@
 
 static pid_t launcher;
 
-/* The launcher ends only agents whose guest nobody wants. An administrator would rather not lose one. */
+/* The launcher only terminates an agent whose guest is no longer wanted. Any other sender, such as an administrator,
+ * would rather not lose the guest, so a guest that has run is sent home. */
 static void on_signal(void *arg, int signo)
 {
 	struct agent *a = arg;
+	bool has_run = a->state >= AGENT_RUNNING || a->family->born;
 
 	if (signo == SIGCHLD)
 		agent_on_stop(a);
-	else if ((a->state < AGENT_RUNNING && !a->family->born) ||
-		 (signo == SIGTERM && loop_signal_sender(a->loop) == launcher))
+	else if (!has_run || (signo == SIGTERM && loop_signal_sender(a->loop) == launcher))
 		agent_end(a, 0, "told to end");
 	else
 		orders_signalled(a, signo);
@@ -66,7 +77,8 @@ static void on_order_deadline(void *arg)
 		agent_end(a, 1, "the process did not come in %llu s", LINK_FIRST_NS / NSEC_PER_SEC);
 }
 
-int agent_begin(struct agent *a)
+/* Adds the steps, the signals and the deadline for the order to a new event loop. */
+static int set_up_loop(struct agent *a)
 {
 	sigset_t set;
 	int r;
@@ -84,36 +96,91 @@ int agent_begin(struct agent *a)
 	return r;
 }
 
-static bool make_parts(struct agent *a)
+static int flush_lent_writes(struct agent *a)
 {
-	a->postcopy = calloc(1, sizeof(*a->postcopy));
-	if (!a->postcopy)
-		return false;
-	a->postcopy->uffd = -1;
-	return (a->actions = actions_new(NULL)) && (a->alone = exclusive_shm_new()) &&
-	       (a->clock = calloc(1, sizeof(*a->clock))) && (a->cpu_time = agent_cpu_new()) &&
-	       (a->family = calloc(1, sizeof(*a->family))) && (a->file_pages = file_pages_new()) &&
-	       (a->cache = cache_new()) && (a->epoch = calloc(1, sizeof(*a->epoch))) && (a->loans = loans_new()) &&
-	       (a->heartbeat = heartbeat_new()) && (a->link_end = agent_link_new()) &&
-	       (a->look_ahead = look_ahead_new()) && (a->mappings = mappings_new()) && (a->nice = nice_new()) &&
-	       (a->orders = orders_new()) && (a->objects = shared_objects_new()) && (a->served = stats_new()) &&
-	       (a->spill = spill_new()) && (a->twins = dedup_new()) && (a->waits = calloc(1, sizeof(*a->waits)));
+	return loans_event(a, LOANS_SPEAK);
 }
 
-static jmp_buf outermost;
+static const struct paging_listener loans_on_paging = {.before_request = flush_lent_writes,
+						       .all_arrived = loans_memory_arrived};
 
-void agent_unwind(void)
+static bool make_core(struct agent *a)
 {
-	longjmp(outermost, 1);
+	a->actions = actions_new(nullptr);
+	a->cpu_share = calloc(1, sizeof(*a->cpu_share));
+	a->daemon = daemon_new();
+	a->epoch = calloc(1, sizeof(*a->epoch));
+	a->family = calloc(1, sizeof(*a->family));
+	a->link_end = agent_link_new(&messages_reader);
+	a->served = stats_new();
+	return a->actions && a->cpu_share && a->daemon && a->epoch && a->family && a->link_end && a->served;
+}
+
+static bool make_memory(struct agent *a)
+{
+	a->paging_listener = &loans_on_paging;
+	a->alone = exclusive_shm_new();
+	a->file_pages = file_pages_new();
+	a->mappings = mappings_new();
+	a->postcopy = postcopy_new();
+	a->twins = dedup_new();
+	return a->alone && a->file_pages && a->mappings && a->postcopy && a->twins;
+}
+
+static bool make_call_parts(struct agent *a)
+{
+	a->clock = calloc(1, sizeof(*a->clock));
+	a->waits = calloc(1, sizeof(*a->waits));
+	a->cache = cache_new();
+	a->loans = loans_new();
+	a->objects = shared_objects_new();
+	return a->clock && a->waits && a->cache && a->loans && a->objects;
+}
+
+static bool make_process_parts(struct agent *a)
+{
+	a->spill = spill_new();
+	a->cpu_time = agent_cpu_new();
+	a->handover = calloc(1, sizeof(*a->handover));
+	a->nice = nice_new();
+	a->look_ahead = look_ahead_new();
+	a->heartbeat = heartbeat_new();
+	a->orders = orders_new();
+	return a->spill && a->cpu_time && a->handover && a->nice && a->look_ahead && a->heartbeat && a->orders;
+}
+
+static bool make_parts(struct agent *a)
+{
+	return make_core(a) && make_memory(a) && make_call_parts(a) && make_process_parts(a);
+}
+
+/* This process has just been forked from an agent, to serve a child of that agent's guest. */
+static void start_for_child(struct agent *a)
+{
+	int r = child_adopt(a);
+
+	if (r == 0)
+		r = set_up_loop(a);
+	if (r == 0)
+		r = dispatch_listen_to_family(a);
+	if (r == 0)
+		r = dispatch_listen(a);
+	if (r == 0)
+		r = fault_point(FAULT_GUEST_GREET);
+	if (r == 0)
+		r = orders_greet(a, a->handover->daemon);
+	if (r < 0)
+		agent_end(a, 1, "process %d has no agent: %s", a->home_pid, strerror(-r));
 }
 
 static int run_agent(struct agent *a)
 {
-	(void)setjmp(outermost);
+	if (setjmp(a->handover->start))
+		start_for_child(a);
 	return loop_run(a->loop) < 0;
 }
 
-/* An agent holds a guest's memory, and the guest is its fork: neither is to have the launcher's protection. */
+/* An agent holds a guest's memory, and the guest is its fork. So neither may inherit the launcher's OOM protection. */
 static int end_protection(void)
 {
 	const char *score = getenv(OOM_VARIABLE);
@@ -157,14 +224,15 @@ int main(int argc, char **argv)
 	buf_init(&a.segments, 0);
 	buf_init(&a.later, 0);
 	(void)signal(SIGPIPE, SIG_IGN);
-	/* A LimitFSIZE= of our own unit is not meant for the guest's memory. A hard one then gives an error. */
+	/* The unit's LimitFSIZE= is not meant for the guest's memory. A hard limit gives an error, not a signal. */
 	(void)signal(SIGXFSZ, SIG_IGN);
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
-	if (!make_parts(&a) || loop_new(&a.loop) < 0 || agent_begin(&a) < 0) {
+	if (!make_parts(&a) || loop_new(&a.loop) < 0 || set_up_loop(&a) < 0) {
 		log_error("the agent cannot start");
 		return 1;
 	}
-	prompt_raise(0, NULL); /* whoever waits for an answer should not wait for the guests' time slices as well */
+	/* A thread that waits for an answer should not have to wait for the time slices of other guests as well. */
+	prompt_raise(0, nullptr);
 	orders_connect(&a);
 	return run_agent(&a);
 }

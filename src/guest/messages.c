@@ -1,38 +1,40 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The table of home's messages.
- * Promise: one that comes in the wrong state ends the link, and the guest with it. Must not: let a handler run that
- * may wait for a page, while another one does.
+ * The tables of home's messages.
+ * Promise: a message that arrives in the wrong state ends the link, and the guest with it.
+ * Must not: run a handler that may wait for a page while another handler waits for one.
  */
 #include "messages.h"
 #include "dispatch.h"
+#include "heartbeat.h"
 #include "guest/cache/cache.h"
-#include "guest/cache/epoch.h"
-#include "guest/core/heartbeat.h"
+#include "guest/core/epoch.h"
 #include "guest/core/link.h"
+#include "guest/core/sigactions.h"
 #include "guest/core/stats.h"
 #include "guest/loan/loans.h"
 #include "guest/memory/dedup.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/memory/file_pages.h"
-#include "guest/memory/map.h"
-#include "guest/memory/shared_objects.h"
+#include "guest/memory/postcopy.h"
 #include "guest/memory/unmapped.h"
+#include "guest/mmap/map.h"
+#include "guest/mmap/shared_objects.h"
 #include "guest/move/arrive.h"
 #include "guest/move/leave.h"
 #include "guest/move/look_ahead.h"
-#include "guest/move/postcopy.h"
-#include "guest/move/spill.h"
 #include "guest/move/precopy.h"
-#include "guest/signal/actions.h"
-#include "guest/signal/jobctl.h"
-#include "guest/signal/signals.h"
+#include "guest/spill/spill.h"
+#include "guest/task/fork.h"
+#include "guest/task/jobctl.h"
 #include "guest/task/nice.h"
 #include "guest/task/preexec.h"
 #include "guest/task/procfs.h"
 #include "guest/task/stops.h"
+#include "guest/task/suspend.h"
 #include "guest/time/clock.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -73,6 +75,26 @@ static int answer_ping(struct agent *a, const uint8_t *body, size_t n)
 	return r < 0 ? r : heartbeat_answer(a, body, n);
 }
 
+static int take_postcopy_reply(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct postcopy_outcome outcome = {0};
+	int r = postcopy_reply(a, body, n, &outcome);
+
+	if (outcome.refused)
+		return spill_handle_shortage(a) ? 0 : r;
+	if (r == 0 && a->postcopy->spills)
+		spill_note_installed(a, outcome.installed);
+	return r;
+}
+
+/* The guest's filter, and with it the listener, exists once the image is complete. */
+static int finish_image(struct agent *a, const struct wire_header *h, const uint8_t *body)
+{
+	int r = arrive_image(a, h, body);
+
+	return r == 0 && a->state == AGENT_READY ? dispatch_listen(a) : r;
+}
+
 static int resume_guest(struct agent *a, const uint8_t *body, size_t n)
 {
 	spill_resumes(a);
@@ -85,19 +107,19 @@ static int guest_has_left(struct agent *a, const uint8_t *body, size_t n)
 	agent_end(a, 0, "guest %d has left", a->home_pid);
 }
 
-/* What home may send, from which state of the agent to which, and who handles it. */
+/* A row allows a message in the states from `first` to `last`. It has one of the two kinds of handler. */
 struct message {
 	enum wire_type type;
 	enum agent_state first, last;
-	enum epoch_event epoch; /* EPOCH_NEWS, unless the row says otherwise */
-	int (*body)(struct agent *a, const uint8_t *body, size_t n); /* or: */
+	enum epoch_event epoch; /* The default is EPOCH_MESSAGE. */
+	int (*body)(struct agent *a, const uint8_t *body, size_t n);
 	int (*whole)(struct agent *a, const struct wire_header *h, const uint8_t *body);
 };
 
-/* These are handled also while another handler waits for a page, and so must not wait for one. */
+/* These messages are also handled while another handler waits for a page, so their handlers must not wait for one. */
 static const struct message urgent[] = {
     {WIRE_PAGE_REPLY, AGENT_READY, AGENT_FROZEN, .body = agent_page_reply},
-    {WIRE_POSTCOPY_REPLY, AGENT_RUNNING, AGENT_FROZEN, .body = postcopy_reply},
+    {WIRE_POSTCOPY_REPLY, AGENT_RUNNING, AGENT_FROZEN, .body = take_postcopy_reply},
     {WIRE_TWIN, AGENT_RECEIVING, AGENT_FROZEN, .body = dedup_told},
     {WIRE_TWIN_SOON, AGENT_READY, AGENT_FROZEN, .body = dedup_soon},
     {WIRE_SERVED_TRACE, AGENT_RECEIVING, AGENT_FROZEN, .body = stats_trace},
@@ -129,7 +151,7 @@ static const struct message ordinary[] = {
     {WIRE_LONG_REFUSED, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
     {WIRE_LONG_ASK, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
     {WIRE_LONG_PART, AGENT_RUNNING, AGENT_RUNNING, .whole = loans_message},
-    {WIRE_SIGNAL, AGENT_RUNNING, AGENT_RUNNING, .body = signal_arrives},
+    {WIRE_SIGNAL, AGENT_RUNNING, AGENT_RUNNING, .body = agent_take_signal},
     {WIRE_HALT, AGENT_READY, AGENT_FROZEN, .body = jobctl_halt},
     {WIRE_MAPPED, AGENT_RUNNING, AGENT_RUNNING, .body = agent_mapped},
     {WIRE_FORKED, AGENT_RUNNING, AGENT_RUNNING, .body = fork_told},
@@ -148,7 +170,7 @@ static const struct message ordinary[] = {
     {WIRE_IMAGE_PAGES, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
     {WIRE_IMAGE_LATER, AGENT_RECEIVING, AGENT_RECEIVING, .body = postcopy_announce},
     {WIRE_IMAGE_SPILLED, AGENT_RECEIVING, AGENT_RECEIVING, .body = spill_announce},
-    {WIRE_IMAGE_END, AGENT_RECEIVING, AGENT_RECEIVING, .whole = arrive_image},
+    {WIRE_IMAGE_END, AGENT_RECEIVING, AGENT_RECEIVING, .whole = finish_image},
     {WIRE_GO, AGENT_READY, AGENT_READY, .body = arrive_go},
     {WIRE_PRECOPY, AGENT_RUNNING, AGENT_RUNNING, .whole = look_ahead_begin},
     {WIRE_PRECOPY_NEXT, AGENT_RUNNING, AGENT_RUNNING, .body = send_precopy},
@@ -169,7 +191,7 @@ static void refuse_message(struct agent *a, const struct wire_header *h)
 	agent_end(a, 1, "%s sends %s while the process %s", a->home, wire_type_name(h->type), process[a->state]);
 }
 
-/* Its row, whose handler is next. NULL: it is not in this table. */
+/* Returns the message's row, whose handler must run next, or null if the table has none. */
 static const struct message *admit_message(struct agent *a, const struct wire_header *h, const struct message *table,
 					   size_t n)
 {
@@ -212,9 +234,9 @@ static void handle_message(struct agent *a, const struct wire_header *h, const u
 		refuse_message(a, h);
 }
 
-/* Of all else that comes, the guest's memory may be in use for something else, and a signal must not overtake an
- * answer. */
-void agent_handle_or_keep(struct agent *a, const struct wire_header *h, const uint8_t *body)
+/* During a wait for a page, all messages but the urgent ones are queued in their order. The guest's memory may be in
+ * use for something else, and a signal must not overtake a reply. */
+static void handle_or_queue(struct agent *a, const struct wire_header *h, const uint8_t *body)
 {
 	if (handle_urgent(a, h, body))
 		return;
@@ -236,6 +258,7 @@ void agent_read_later(struct agent *a)
 	_cleanup_free_ uint8_t *body = NULL;
 	struct wire_header h;
 
+	assert(a->later.len >= sizeof(h));
 	memcpy(&h, buf_head(&a->later), sizeof(h));
 	body = malloc(h.length ? h.length : 1);
 	if (!body)
@@ -244,3 +267,13 @@ void agent_read_later(struct agent *a)
 	buf_consume(&a->later, sizeof(h) + h.length);
 	handle_message(a, &h, body);
 }
+
+/* These two duties cannot wait until the event loop runs again. */
+static void still_waiting(struct agent *a)
+{
+	loans_mind_term(a);
+	suspend_look(a);
+}
+
+const struct link_reader messages_reader = {
+    .readable = agent_read, .message_while_waiting = handle_or_queue, .still_waiting = still_waiting};

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What home may send, and who handles it. */
+/* The messages that home may send, and their handlers. */
 #ifndef GODWIT_GUEST_MESSAGES_H
 #define GODWIT_GUEST_MESSAGES_H
 
-#include "guest/core/agent.h"
+#include "guest/core/link.h"
 
-void agent_read(struct agent *a); /* takes the next message, if it is there */
-void agent_read_later(struct agent *a); /* the same of those that have waited */
-void agent_handle_or_keep(struct agent *a, const struct wire_header *h,
-			  const uint8_t *body); /* while a page is awaited */
+extern const struct link_reader messages_reader;
+
+/* Handles the next message on the link, if one has arrived. */
+void agent_read(struct agent *a);
+/* Handles the first message in a->later, which must not be empty. */
+void agent_read_later(struct agent *a);
 
 #endif

@@ -1,44 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What is done next. Handlers note what they find in struct agent; when one has returned, agent_step() acts.
- * Promise: after each event of the loop all that is due is done, in this order, and nothing of it inside of a handler:
+ * Handlers only note in struct agent what they find. When a handler has returned, agent_step() acts on that.
+ * Promise: after each event, all work that is due is done in this order, and none of it inside a handler:
  *
- *   STEP_YOUNG  a young process stands, and gets its agent
- *   STEP_STOPS  a handler has brought a thread to a stop
- *   STEP_IMAGE  home waits for the image, and all threads stand
- *   STEP_EVICT  godwitd wants the guest gone; it may have said so during a move that has failed
- *   STEP_BIRTH  a thread, a process or a mapping may be made that had to wait for another
- *   STEP_NEWS   a thread may have stopped while another was waited for
- *   STEP_LOANS  who waits for a loan or its content may go on
- *   STEP_MAPS   home is to hear which files the guest has unmapped
- *   STEP_HOLD   the machine is about to sleep
- *   STEP_LATER  a message came while a page was waited for
- *   STEP_READ   the next message has left the socket already; a stream of them pauses for other events
+ *   STEP_YOUNG  A young process is stopped, and gets its agent.
+ *   STEP_STOPS  A handler has stopped a thread.
+ *   STEP_IMAGE  Home waits for the image, and all threads are stopped.
+ *   STEP_EVICT  godwitd evicts the guest. The order may have arrived during a move that has failed.
+ *   STEP_CLONE  A thread, process or mapping that was queued behind another may be created.
+ *   STEP_WAIT   A thread may have stopped while the agent waited for another.
+ *   STEP_LOANS  Calls that wait for a loan or its content may continue.
+ *   STEP_MAPS   Home is to learn which files the guest has unmapped.
+ *   STEP_HOLD   The machine is about to suspend.
+ *   STEP_LATER  A message arrived during a wait for a page.
+ *   STEP_READ   The next message is already buffered. A stream of messages pauses for other events.
  *
- * Must not: wait for an event, but for that sleep.
+ * Must not: wait for an event, except for that suspend.
  */
 #include "step.h"
 #include "dispatch.h"
-#include "guest/loan/loans.h"
-#include "guest/task/suspend.h"
-#include "guest/move/leave.h"
-#include "guest/core/link.h"
 #include "messages.h"
 #include "orders.h"
 #include "guest/core/threads.h"
-#include "guest/task/fork_lock.h"
+#include "guest/loan/loans.h"
+#include "guest/memory/unmapped.h"
+#include "guest/move/leave.h"
+#include "guest/task/clone.h"
 #include "guest/task/preexec.h"
 #include "guest/task/stops.h"
-#include "guest/memory/unmapped.h"
+#include "guest/task/suspend.h"
 
-/* While a deputy has a call, the stop follows the answer: a killable wait cannot be interrupted. */
-static bool all_stand(const struct agent *a)
+/* While the deputy has a thread's call, the stop only follows the answer, as a killable wait cannot be interrupted. */
+static bool is_ready_for_image(const struct guest_thread *g)
+{
+	bool cloning = g->phase == THREAD_CLONE_QUEUED || g->phase == THREAD_CLONING;
+	bool awaits_home = g->call.phase == CALL_AT_HOME || g->phase == THREAD_REMOTE_ACCESS;
+
+	return g->t.stop != TRACEE_RUNNING && !cloning && !awaits_home && g->phase != THREAD_EXITING;
+}
+
+static bool all_stopped(const struct agent *a)
 {
 	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct guest_thread *g = a->threads[i];
-
-		if (g->t.stop == TRACEE_RUNNING || g->call.phase == CALL_AT_HOME || g->phase == THREAD_DUE ||
-		    g->phase == THREAD_MAKES || g->phase == THREAD_LEAVES || g->phase == THREAD_ACCESSES)
+		if (!is_ready_for_image(a->threads[i]))
 			return false;
 	}
 	return true;
@@ -46,19 +50,19 @@ static bool all_stand(const struct agent *a)
 
 enum agent_next agent_next(const struct agent *a)
 {
-	if (preexec_standing(a))
+	if (young_find_stopped(a))
 		return STEP_YOUNG;
 	if (a->stops)
 		return STEP_STOPS;
-	if (a->freeze && all_stand(a))
+	if (a->freeze && all_stopped(a))
 		return STEP_IMAGE;
 	if (a->evicted && a->state == AGENT_RUNNING && !a->freeze)
 		return STEP_EVICT;
-	if (a->births)
-		return STEP_BIRTH;
+	if (a->clone_due)
+		return STEP_CLONE;
 	if (tracee_news_missed())
-		return STEP_NEWS;
-	if (a->loans_news)
+		return STEP_WAIT;
+	if (a->loans_due)
 		return STEP_LOANS;
 	if (unmapped_is_due())
 		return STEP_MAPS;
@@ -79,7 +83,7 @@ void agent_step(void *arg)
 	while ((next = agent_next(a)) != STEP_NOTHING) {
 		switch (next) {
 		case STEP_YOUNG:
-			if (preexec_hand_on(preexec_standing(a)) < 0)
+			if (preexec_hand_on(young_find_stopped(a)) < 0)
 				agent_end(a, 1, "a process that the guest has made cannot be given an agent");
 			break;
 		case STEP_STOPS:
@@ -92,20 +96,20 @@ void agent_step(void *arg)
 			if (orders_evict(a) < 0)
 				agent_end(a, 1, "the link failed");
 			break;
-		case STEP_BIRTH:
-			a->births = false;
-			if (threads_next_birth(a) < 0)
+		case STEP_CLONE:
+			a->clone_due = false;
+			if (threads_next_clone(a) < 0)
 				agent_end(a, 1, "a thread or process could not be made");
-			fork_lock_go_on(a);
+			dispatch_deferred(a);
 			break;
-		case STEP_NEWS:
+		case STEP_WAIT:
 			if (tracee_any_news())
 				agent_on_stop(a);
 			break;
 		case STEP_LOANS:
 			if (loans_go_on(a) < 0)
 				agent_end(a, 1, "a file cannot be given back");
-			agent_take_waiting(a);
+			dispatch_waiting(a);
 			break;
 		case STEP_MAPS:
 			if (unmapped_tell(a) < 0)

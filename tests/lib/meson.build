@@ -31,7 +31,7 @@ godwitd_next = executable('godwitd-next',
 foreach name, without : {'loans' : ['loan'], 'cache' : ['cache'], 'both' : ['loan', 'cache']}
   kept = []
   foreach source : guest_sources
-    if fs.name(fs.parent(source)) not in without or fs.name(source) == 'epoch.c'
+    if fs.name(fs.parent(source)) not in without
       kept += source
     endif
   endforeach

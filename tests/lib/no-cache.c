@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* In the place of src/guest/cache, but for the epoch: a cache that never has an answer. */
+/* In the place of src/guest/cache: a cache that never has an answer. */
 #include "guest/cache/cache.h"
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 
 struct cache {
 	char nothing;

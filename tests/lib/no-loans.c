@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* In the place of src/guest/loan: a host that returns each loan at once. */
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 #include "guest/core/link.h"
 #include "guest/loan/loans.h"
 
@@ -52,7 +52,8 @@ int loans_finish_wait(struct guest_thread *g, int64_t ret)
 	{                      \
 	}
 NONE(int, loans_serve, struct guest_thread *g, const struct seccomp_notif *req)
-NONE(int, loans_serve_long, struct guest_thread *g, const struct seccomp_notif *req)
+NONE(int, loans_accept_long, struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted)
+NONE(int, loans_send_long, struct guest_thread *g, const struct seccomp_notif *req)
 NONE(int, loans_before_trip, struct agent *a, const struct seccomp_notif *req)
 NONE(int, loans_event, struct agent *a, enum loans_event event)
 NONE(int64_t, loans_interrupt, struct guest_thread *g)

@@ -11,8 +11,8 @@
  * than ENOTTY, or the settings of a terminal, which others change.
  */
 #include "answers.h"
-#include "guest/core/answer.h"
-#include "guest/core/memory.h"
+#include "guest/answer/answer.h"
+#include "guest/memory/access.h"
 #include "guest/time/clock.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #ifndef GODWIT_GUEST_CACHE_ANSWERS_H
 #define GODWIT_GUEST_CACHE_ANSWERS_H
 
-#include "epoch.h"
+#include "guest/core/epoch.h"
 #include "guest/core/threads.h"
 #include "syscalls/question.h"
 

@@ -8,12 +8,11 @@
  * reply (NAMES), with what was all true at one moment after the call. That holds for the epoch.
  */
 #include "attributes.h"
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 #include "guest/memory/exclusive_shm.h"
-#include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "guest/core/memory.h"
-#include "epoch.h"
+#include "guest/memory/access.h"
+#include "guest/core/epoch.h"
 #include "dentries.h"
 #include "guest/core/threads.h"
 

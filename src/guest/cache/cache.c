@@ -3,7 +3,7 @@
 #include "cache.h"
 #include "answers.h"
 #include "attributes.h"
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 
 struct cache {
 	struct answers *answers;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Answers of home that the host gives again, or has got ahead. Home stays the owner of all that they tell.
- * The rest of the agent knows only this header and epoch.h. It works with a cache that never has an answer.
+ * The rest of the agent knows only this header. It works with a cache that never has an answer.
  */
 #ifndef GODWIT_GUEST_CACHE_CACHE_H
 #define GODWIT_GUEST_CACHE_CACHE_H
@@ -10,7 +10,7 @@
 
 struct cache *cache_new(void); /* NULL: out of memory */
 void cache_note_call(struct guest_thread *g, const struct seccomp_notif *req); /* each, before anybody answers it */
-int cache_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_check_; /* as in core/answer.h */
+int cache_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_check_; /* as in answer/answer.h */
 /* This call is next for home, with the agent's present `seq`. What is to go before it is encoded. */
 int cache_before_trip(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
 void cache_replied(struct guest_thread *g, int64_t ret, const struct buf *segments); /* to the call that it is in */

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The agent: looks after one guest on a host. Shared state of its files.
+ * The state that the parts of the agent share. An agent serves one guest on a host.
  *
- * DOC: Theory of Operation. godwitd orders the agent to prepare; move/prepare.c makes the guest's namespaces and a
- * child that will become the guest. The link arrives as a file descriptor; the image that comes through it is put into
- * the child (image/build.h), move/start.c fences it with the seccomp filter and, at GO, lets it run. From then on one
- * loop serves system calls (dispatch.c), page faults (memory/file_pages.c), the link (messages.c) and stops of the
- * guest (task/stops.c). All that an agent can do besides is to freeze the guest and give its image; who takes it is not
- * its business. Must not: touch memory of the guest that it may have to supply itself (memory.c makes it present
- * first), nor let the guest run when the link is gone.
+ * DOC: Theory of Operation. When godwitd orders a guest, move/prepare.c creates its namespaces and a child that will
+ * become the guest. The link arrives as a file descriptor, and image/build.h restores the image that comes through it
+ * into the child. move/start.c installs the seccomp filter and, at GO, lets the guest run. From then on one event loop
+ * serves system calls (dispatch.c), page faults (memory/file_pages.c), the link (messages.c) and ptrace stops
+ * (task/stops.c). Besides that, an agent can only freeze the guest and send its image. It does not know who receives
+ * the image.
+ *
+ * Must not: touch guest memory that the agent itself may have to supply (memory/access.c fetches it first), or let the
+ * guest run once the link is gone.
  */
 #ifndef GODWIT_GUEST_AGENT_H
 #define GODWIT_GUEST_AGENT_H
@@ -26,33 +28,34 @@
 #include "syscalls/syscalls.h"
 #include "spins.h"
 
-/* The kernel notes what is written, Linux 6.7: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of linux/userfaultfd.h
- */
+/* With these features, Linux 6.7 tracks written pages: WP_HUGETLBFS_SHMEM, WP_UNPOPULATED and WP_ASYNC of
+ * linux/userfaultfd.h. */
 #define AGENT_TRACK ((uint64_t)(1 << 12 | 1 << 13 | UFFD_FEATURE_WP_ASYNC_))
 
-/* For a step of a guest that runs. It may starve on a busy host, and would be lost: so it is waited for as a network
- * is. */
+/* The timeout for one step of a running guest. A guest may starve on a busy host, and a timeout would lose it, so the
+ * agent waits as long as it does for the network. */
 #define AGENT_STEP_NS LINK_PATIENCE_NS
-#define AGENT_REPLY_NS (400 * NSEC_PER_USEC) /* a trip over a local network, if home answers at once */
+/* A round trip over a local network takes this long if home answers at once. */
+#define AGENT_REPLY_NS (400 * NSEC_PER_USEC)
 
-/* Decides what home may send: link.c
+/* The state decides which messages home may send: see messages.c.
  *
  *         order            LINK_HELLO             IMAGE_END         GO            FREEZE
  *   IDLE -------> PREPARED ----------> RECEIVING ----------> READY ----> RUNNING -------> FROZEN
- *                    `--- LINK_HELLO, for a child born here ---^            ^---------------'
+ *                    `-- LINK_HELLO, for a child forked here --^            ^---------------'
  *                                                                               RESUME
  */
 enum agent_state {
-	AGENT_IDLE, /* no order yet */
+	AGENT_IDLE, /* No order has arrived yet. */
 	AGENT_PREPARED,
 	AGENT_RECEIVING,
-	AGENT_READY, /* built, not running */
+	AGENT_READY, /* The guest is built, but does not run. */
 	AGENT_RUNNING,
-	AGENT_FROZEN, /* its image was sent; KILL or RESUME follows */
+	AGENT_FROZEN, /* The image has been sent. KILL or RESUME follows. */
 	AGENT_STATE__MAX
 };
 
-/* What several parts use. Each part keeps the rest behind a pointer, in its own file or header. */
+/* This struct holds what several parts use. Each part keeps its other state behind a pointer to a struct of its own. */
 struct agent {
 	struct loop *loop;
 	const char *run_dir;
@@ -64,58 +67,62 @@ struct agent {
 	size_t psk_len;
 	pid_t home_pid;
 
-	int last_pid; /* socket to init of the guest's pid namespace, which tells the kernel the next thread's id */
-	struct guest_thread **threads; /* [0] is the main thread */
+	int last_pid; /* This socket leads to init of the guest's pid namespace, which sets the next thread id. */
+	struct guest_thread **threads; /* The main thread is at index 0. */
 	size_t threads_n;
 	int memfd, uffd, notify, pagemap;
-	int maps_fd; /* /proc/PID/maps, -1 until needed */
+	int maps_fd; /* /proc/PID/maps is opened on first use; until then this is -1. */
 	uint64_t memfd_dev, memfd_ino;
-	bool track; /* the kernel notes which pages are written */
-	struct builder b; /* its target: what comes from files, or did before the guest covered it */
-	uint64_t *poisoned; /* pages: memory/absent_pages.h */
+	bool track; /* The kernel tracks which pages are written. */
+	struct builder b; /* b.target lists the ranges that come from files, or did until the guest mapped over them. */
+	uint64_t *poisoned; /* These pages are poisoned: see memory/absent_pages.h. */
 	size_t poisoned_n;
-	bool files_covered; /* by memory that a userfaultfd watches, perhaps: agent_check_file_ranges() */
-	uint8_t *batch; /* for the image; allocated early, as a host that sends a guest home may have no memory left */
-	struct cpu_layout home_cpu; /* the layout of frames */
-	struct sysc_range kept[3]; /* changed at home only: vdso and vvar's place; what memory/exclusive_shm.c and
-				      stub/windows.c add */
+	bool files_covered; /* Memory under a userfaultfd may cover a file's range: see agent_check_file_ranges(). */
+	uint8_t *batch; /* The image's buffer is allocated early, as a host that evicts may have no memory left. */
+	struct cpu_layout home_cpu; /* Signal frames use this layout. */
+	/* Only home may change these ranges: the vdso with vvar, and what memory/exclusive_shm.c and stub/windows.c
+	 * add. */
+	struct sysc_range kept[3];
 	unsigned kept_n;
-	struct capture_ahead precopy; /* what home has of the guest's memory */
+	struct capture_ahead precopy; /* Pre-copy records here which of the guest's memory home has. */
 
 	struct link *link;
 	uint64_t link_heard_ns, link_heard_bytes;
 	struct spins spins;
-	bool relaxed; /* prompt_hurry() */
-	uint64_t seq; /* of the last CALL */
-	struct buf segments; /* of the call at hand */
-	uint64_t answered_ns, answered; /* calls that do not sleep, since godwitd was last told */
-	uint8_t treat; /* enum process_treat, as LINK_PING says; godwitd here is told */
+	bool relaxed; /* prompt_hurry() keeps its state here. */
+	uint64_t seq; /* The last CALL had this sequence number. */
+	struct buf segments; /* The current call's buffers are collected here. */
+	uint64_t answered_ns, answered; /* These count the non-blocking calls since the last report to godwitd. */
+	uint8_t treat; /* LINK_PING brings this enum process_treat, which the host's godwitd is told. */
 
-	/* What handlers have noted for agent_step() */
-	enum freeze_kind freeze; /* home waits for the image, or soon will; FREEZE_NONE: it does not */
-	bool home_asked; /* BRING_HOME was sent */
-	bool stops; /* a thread stands that is yet to be looked at: agent_note_stop() */
-	bool births; /* a birth or a mapping is over: who waits for its turn may be next */
-	unsigned evicted; /* why godwitd wants the guest gone, until it runs and home can be asked; or 0 */
-	bool hold_due; /* the machine is about to sleep: task/suspend.c */
-	bool loans_news; /* who waits for a loan or its content may go on */
-	struct buf later; /* messages that came while a page was waited for, one after the other */
+	/* Handlers set the following fields, and agent_step() acts on them. */
+	enum freeze_kind freeze; /* Unless this is FREEZE_NONE, home waits for the image, or soon will. */
+	bool home_asked; /* BRING_HOME has been sent. */
+	bool stops; /* A thread's stop has yet to be handled: see agent_note_stop(). */
+	bool clone_due; /* A clone or an mmap has finished, so a queued one may be next. */
+	unsigned evicted; /* godwitd evicts the guest for this reason, or 0. Home is asked once the guest runs. */
+	bool hold_due; /* The machine is about to suspend: see task/suspend.c. */
+	bool loans_due; /* Calls that wait for a loan or its content may continue. */
+	struct buf later; /* Messages that arrive during a wait for a page are queued here. */
 
-	struct guest_thread *birth; /* the one that is about to make a thread; NULL: none */
-	struct guest_young *young; /* processes that it has made, and that have no agent yet */
-	/* Not NULL: this is the copy for a young process, which shares all parts with its maker's but `actions`.
-	 * It has no loans, and no cached answers. */
+	struct guest_thread *cloning; /* This thread is about to create another, or the pointer is null. */
+	struct guest_young *young; /* The list holds the guest's children that have no agent yet. */
+	/* If this is set, the struct is the copy for a young process. The copy shares all parts except `actions` with
+	 * its maker, and has neither loans nor cached answers. */
 	struct agent *maker;
 
 	struct actions *actions;
 	struct alone *alone;
 	struct cache *cache;
 	struct agent_clock *clock;
+	struct cpu_share *cpu_share;
 	struct cpu_time *cpu_time;
-	struct detours *detours; /* NULL: none were needed yet */
+	struct daemon_connection *daemon;
+	struct detours *detours; /* This is null until the first detour is needed. */
 	struct epoch *epoch;
 	struct agent_family *family;
 	struct file_pages *file_pages;
+	struct fork_handover *handover;
 	struct heartbeat *heartbeat;
 	struct link_end *link_end;
 	struct loans *loans;
@@ -123,13 +130,14 @@ struct agent {
 	struct mappings *mappings;
 	struct nice *nice;
 	struct orders *orders;
+	const struct paging_listener *paging_listener;
 	struct agent_postcopy *postcopy;
 	struct shared_objects *objects;
 	struct served *served;
 	struct agent_spill *spill;
 	struct twins *twins;
 	struct agent_waits *waits;
-	struct windows *windows; /* NULL: none were needed yet */
+	struct windows *windows; /* This is null until the first window is needed. */
 };
 
 static inline const uint64_t *call_args(const struct seccomp_notif *req)
@@ -142,11 +150,32 @@ static inline enum sysc_meaning call_is(const struct seccomp_notif *req)
 	return sysc_is((unsigned)req->data.nr, call_args(req));
 }
 
-/* main.c */
-int agent_begin(struct agent *a) _must_check_; /* signals and deadlines, in a new loop */
-/* Leaves all functions that were entered, for the outermost one, which runs a->loop. */
-[[noreturn]] void agent_unwind(void);
-/* orders.c: tells godwitd and the log, and ends; so does the guest. */
+/* Returns true for a call by `int 0x80`, whose number and arguments are not those of the call table. */
+static inline bool call_is_compat(const struct seccomp_notif *req)
+{
+	return req->data.arch != MACHINE_AUDIT_ARCH;
+}
+
+/* Returns true if the registers show a call that has ended with a restart code. */
+static inline bool call_is_interrupted(const struct regs *regs)
+{
+	return (int64_t)REG_CALL(regs) >= 0 && image_is_restart((int64_t)REG_RESULT(regs));
+}
+
+/* Returns the agent that owns the link and the loop: the maker's for a young process, and otherwise `a` itself. */
+static inline struct agent *agent_owner(struct agent *a)
+{
+	return a->maker ? a->maker : a;
+}
+
+/* Returns the address of the instruction whose calls pass the filter, or 0 if there is none. The guest cannot change
+ * that instruction. */
+static inline uint64_t agent_own_call(const struct agent *a)
+{
+	return vdso_stub_call(&a->b.copy);
+}
+
+/* Reports the sentence to godwitd and the log, and exits. The guest dies with the agent. Defined in end.c. */
 [[noreturn]] void agent_end(struct agent *a, int status, const char *fmt, ...) _printf_(3, 4);
 
 #endif

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See spins.h. At home such a process would wait just as long, so the balancer must not count these trips against it.
- * Promise: a program that works between its polls, or that polls for what never comes, pays for each of them. Must not:
- * change or delay an answer.
+ * See spins.h. At home such a process would wait just as long, so the balancer must not count these round trips against
+ * it.
+ * Promise: a program that works between its polls, or polls for something that never comes, pays for each poll.
+ * Must not: change or delay an answer.
  *
- * The gaps are measured in CPU time, as ranks yield to each other on a crowded node. Until one spin has ended with a
+ * The gaps are measured in CPU time, as ranks yield to each other on a crowded node. Until a spin has ended with a
  * ready descriptor, the polls count as ordinary calls.
  */
 #include "spins.h"
@@ -33,6 +34,7 @@ static bool note_poll(struct guest_thread *g, bool polls, int64_t ret)
 	struct spins *all = &g->a->spins;
 	struct spin *s = &g->spin;
 	uint64_t before = s->cpu_ns;
+	bool follows_closely;
 
 	if (!polls || ret != 0) {
 		all->ended |= polls && ret > 0 && s->polls >= SPIN_POLLS;
@@ -40,7 +42,11 @@ static bool note_poll(struct guest_thread *g, bool polls, int64_t ret)
 		return false;
 	}
 	s->cpu_ns = guest_cpu_ns(g->a);
-	s->polls = s->cpu_ns && s->cpu_ns - before <= GAP_NS ? s->polls + (s->polls < SPIN_POLLS) : 1;
+	follows_closely = s->cpu_ns && s->cpu_ns - before <= GAP_NS;
+	if (!follows_closely)
+		s->polls = 1;
+	else if (s->polls < SPIN_POLLS)
+		s->polls++;
 	if (s->polls < SPIN_POLLS || !all->ended)
 		return false;
 	all->cpu_ns += s->cpu_ns - before;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A guest that waits for a message by asking again and again, as the ranks of MPI do. */
+/* A spin is a guest's wait for a message by busy polling, as the ranks of MPI do it. */
 #ifndef GODWIT_GUEST_SPINS_H
 #define GODWIT_GUEST_SPINS_H
 
@@ -7,20 +7,22 @@
 
 struct guest_thread;
 
-struct spin { /* of one thread */
-	unsigned polls; /* in a row that have found nothing */
-	uint64_t cpu_ns, ns; /* the guest's CPU time and our clock, at the last one */
+struct spin { /* Each thread has one of these. */
+	unsigned polls; /* This many polls in a row have found nothing. */
+	uint64_t cpu_ns, ns; /* These are the guest's CPU time and the agent's clock at the last poll. */
 };
 
-struct spins { /* of the guest, since it came */
-	bool ended; /* one has, by what it waited for */
-	uint64_t calls; /* of them, that were trips */
-	uint64_t ns; /* for which the guest has waited in them */
-	uint64_t cpu_ns; /* that it has used between them */
+struct spins { /* These are the guest's totals since its arrival. */
+	bool ended; /* A spin has ended with a ready descriptor. */
+	uint64_t calls; /* This many of the spinning polls were round trips. */
+	uint64_t ns; /* The guest has waited this long in spinning polls. */
+	uint64_t cpu_ns; /* The guest has used this much CPU time between them. */
 };
 
-/* Home has answered its call. True: that was a part of a spin, so the guest has lost nothing by it. */
+/* Notes home's result for the thread's call. Returns true if the call was part of a spin, and so has cost the guest
+ * nothing. */
 bool spins_note(struct guest_thread *g, int64_t ret);
-bool spins_note_here(struct guest_thread *g, bool polls, int64_t ret); /* the same for one that we answer */
+/* Does the same for a call that the agent answers. */
+bool spins_note_here(struct guest_thread *g, bool polls, int64_t ret);
 
 #endif

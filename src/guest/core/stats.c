@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What `godwit why`, `godwit trace` and the balancer learn of calls that make no trip.
+ * The statistics tell `godwit why`, `godwit trace` and the balancer about calls that make no round trip.
  * Promise: each call of class `forward` that the agent answers or lets pass is counted once, whichever part does so.
- * Must not: change an answer; look at the guest's memory unless somebody traces it.
+ * Must not: change an answer, or read the guest's memory unless the guest is being traced.
  */
 #include "stats.h"
-#include "guest/loan/loans.h"
 #include "link.h"
-#include "memory.h"
-#include "guest/move/postcopy.h"
 #include "threads.h"
 
 #include <errno.h>
@@ -23,41 +20,46 @@
 #include "base/file.h"
 #include "base/say.h"
 
-#define SWITCHES_NS (12 * NSEC_PER_USEC) /* to the agent and back, which no clock of ours sees */
-#define TRIP_US 100 /* as which the policy counts a forwarded call at least */
-#define STALL_NS (100 * NSEC_PER_MSEC) /* a longer wait may be a stall */
-#define STALL_AGAIN_NS (30 * NSEC_PER_SEC) /* another within this time counts in full */
-#define LINES_BYTES (16U << 10) /* go at once; fewer with what is sent next, or after: */
+/* The switches to the agent and back take this long, and no clock of the agent sees them. */
+#define SWITCHES_NS (12 * NSEC_PER_USEC)
+#define TRIP_US 100 /* The policy counts at least this much for a forwarded call. */
+#define STALL_NS (100 * NSEC_PER_MSEC) /* A longer wait may be a stall. */
+#define STALL_AGAIN_NS (30 * NSEC_PER_SEC) /* A second stall within this time counts in full. */
+/* Trace lines are sent once they fill LINES_BYTES, with the next message, or after LINES_NS. */
+#define LINES_BYTES (16U << 10)
 #define LINES_NS (20 * NSEC_PER_MSEC)
 
 struct served {
-	struct { /* the one at hand */
-		const struct seccomp_notif *req; /* NULL: none */
+	struct { /* This is the current call. */
+		const struct seccomp_notif *req; /* This is null between calls. */
 		bool answered, passed, spins;
 		enum served_by by;
 		int64_t ret;
-		uint64_t waited_ns; /* for content */
+		uint64_t waited_ns; /* The call has waited this long for content. */
 	} call;
-	struct buf
-	    input; /* what that call points to, while somebody traces; after the answer the guest may change it */
+	/* During a trace, the current call's input is copied here, as the guest may change it after the answer. */
+	struct buf input;
 	struct {
-		uint64_t id, since_ns; /* 0: none */
-	} waits; /* the first call that is held for a file's content */
-	struct wire_served_count counts[SERVED_CALLS]; /* since home was told */
-	uint64_t cost_ns, told_ns, counted_ns; /* in all; of it, what home knows, and what is in `as_calls` */
+		uint64_t id, since_ns; /* Both are 0 if no call is held. */
+	} waits; /* This is the first call that is held for a file's content. */
+	struct wire_served_count counts[SERVED_CALLS]; /* The counts start anew with each SERVED. */
+	/* These are the total cost, the part that home knows, and the part that is in `as_calls`. */
+	uint64_t cost_ns, told_ns, counted_ns;
 	uint64_t as_calls;
-	struct { /* calls that have lost a round trip at least */
-		uint64_t n, told, counted; /* in all; of them, what home knows, and what stats_call_us() has had */
-		uint64_t seq; /* calls by then, without spins */
-		uint64_t trip_ns; /* as of the last report */
+	struct { /* These calls are not timed, and have lost at least a round trip. */
+		/* These are all such calls, those that home knows, and those that stats_call_us() has seen. */
+		uint64_t n, told, counted;
+		uint64_t seq; /* stats_call_us() has seen this many calls, without spins. */
+		uint64_t trip_ns; /* A round trip took this long at the last report. */
 	} untimed;
-	struct { /* the ends of the first and the last of a series of long waits; 0: none */
+	struct { /* The first and the last of a series of long waits ended then, or both are 0. */
 		uint64_t first_ns, last_ns;
 	} stalls;
-	uint32_t crowding; /* HELPER_CROWDING; 0: not told */
-	struct proc_io io; /* the guest's, as far as it is counted; its bytes as they were last time */
-	bool io_known, news, traced;
-	struct loop_watch *send; /* lines that wait */
+	uint32_t crowding; /* HELPER_CROWDING sets this. It is 0 until then. */
+	/* These are the guest's calls as far as they are counted, and its bytes at the last sample. */
+	struct proc_io io;
+	bool io_known, changed, traced;
+	struct loop_watch *send; /* This timer sends the buffered trace lines. */
 };
 
 struct served *stats_new(void)
@@ -69,26 +71,25 @@ void stats_forget_maker(struct agent *a)
 {
 	buf_release(&a->served->input);
 	a->spins = (struct spins){0};
-	*a->served = (struct served){.crowding = a->served->crowding}; /* the timer is gone with the loop */
+	*a->served = (struct served){.crowding = a->served->crowding}; /* The timer goes with the maker's loop. */
 }
 
-static void keep_input(struct agent *a, const struct seccomp_notif *req)
+static void keep_input(struct agent *a, const struct seccomp_notif *req, const struct sysc_memory *mem)
 {
-	const struct sysc_memory mem = {agent_mem_read, NULL, a};
 	const struct sysc_row *row = sysc_row((unsigned)req->data.nr);
 	struct buf *in = &a->served->input;
 
 	buf_release(in);
 	if (a->served->traced && row && row->cls == SYSC_FORWARD &&
-	    sysc_request((unsigned)req->data.nr, (const uint64_t *)req->data.args, &mem, in) != SYSC_FORWARD)
+	    sysc_request((unsigned)req->data.nr, (const uint64_t *)req->data.args, mem, in) != SYSC_FORWARD)
 		buf_clear(in);
 }
 
-void stats_begin(struct agent *a, const struct seccomp_notif *req)
+void stats_begin(struct agent *a, const struct seccomp_notif *req, const struct sysc_memory *mem, bool has_direct)
 {
-	keep_input(a, req);
+	keep_input(a, req, mem);
 	a->served->call = (typeof(a->served->call)){.req = req, .by = SERVED_KEPT};
-	if (loans_have_direct(a) && !a->served->io_known)
+	if (has_direct && !a->served->io_known)
 		a->served->io_known = proc_read_io(main_tracee(a)->pid, &a->served->io) == 0;
 }
 
@@ -102,20 +103,21 @@ void stats_spins(struct agent *a)
 	a->served->call.spins = true;
 }
 
-void stats_answer(struct agent *a, uint64_t id, const struct answer *x)
+void stats_answer(struct agent *a, uint64_t id, int64_t ret, enum answer_source from)
 {
 	struct served *s = a->served;
 
-	if (!s->call.req || s->call.req->id != id || image_is_restart(x->ret))
+	if (!s->call.req || s->call.req->id != id || image_is_restart(ret))
 		return;
 	s->call.answered = true;
-	s->call.passed = x->from == ANSWER_OF_KERNEL;
-	s->call.ret = x->ret;
-	if (x->from != ANSWER_OF_AGENT)
+	s->call.passed = from == ANSWER_OF_KERNEL;
+	s->call.ret = ret;
+	if (from != ANSWER_OF_AGENT)
 		stats_directly(a);
 }
 
-/* One stall of a node or of the network says nothing of the next call. Several threads may have waited through it. */
+/* A single stall of a node or of the network says nothing about the next call. Several threads may have waited through
+ * the same stall. */
 static bool is_single_stall(struct served *s, uint64_t ns)
 {
 	uint64_t now;
@@ -129,8 +131,8 @@ static bool is_single_stall(struct served *s, uint64_t ns)
 	return now - ns < s->stalls.first_ns;
 }
 
-/* On a crowded node each step of a trip waits for its turn at a CPU, and so would the guest's computing. The cost is
- * compared with CPU time, so it must not contain those turns. The network's part is never shortened. */
+/* On a crowded node, each step of a round trip waits for a CPU, and so would the guest's computation. The cost is
+ * compared with CPU time, so it must not include those waits. The network's part is never shortened. */
 uint64_t stats_cost_ns(struct agent *a, uint64_t ns)
 {
 	uint64_t least = MIN(ns, TRIP_US * NSEC_PER_USEC + a->served->untimed.trip_ns);
@@ -151,26 +153,27 @@ int stats_crowding_told(struct agent *a, const uint8_t *body, size_t n)
 void stats_waited(struct agent *a, uint64_t ns)
 {
 	a->served->cost_ns += stats_cost_ns(a, ns);
-	a->served->news = true;
+	a->served->changed = true;
 }
 
-void stats_trip(struct agent *a, uint64_t ns)
+void stats_trip(struct agent *a, uint64_t ns, bool behind_pages)
 {
-	bool counts = ns > TRIP_US * NSEC_PER_USEC && !a->postcopy->watch; /* else it has waited behind memory */
+	bool counts = ns > TRIP_US * NSEC_PER_USEC && !behind_pages;
 
 	stats_waited(a, counts ? ns : TRIP_US * NSEC_PER_USEC);
 }
 
-/* A call that may sleep is not timed: it counts for TRIP_US and the link's shortest round trip. A thread that sleeps
- * beside others, as for a timer, keeps none of them from computing. */
+/* A call that may sleep is not timed. It counts as TRIP_US plus the link's shortest round trip. A thread that sleeps
+ * beside others, for example on a timer, keeps none of them from computing. */
 void stats_untimed(const struct guest_thread *g)
 {
 	const struct agent_call *c = &g->call;
 	struct served *s = g->a->served;
 	bool quick = clock_mono_ns() - c->since_ns < 2 * s->untimed.trip_ns;
+	bool did_not_sleep = quick && (!sysc_waits(c->nr) || sysc_transfer(c->nr).reads);
 
-	s->untimed.n += g->a->threads_n == 1 || sysc_polls(c->nr, c->args) ||
-			(quick && (!sysc_waits(c->nr) || sysc_transfer(c->nr).reads));
+	if (g->a->threads_n == 1 || sysc_polls(c->nr, c->args) || did_not_sleep)
+		s->untimed.n++;
 }
 
 static void on_send(void *arg)
@@ -191,7 +194,7 @@ static int say_line(struct agent *a, enum served_by by, const char *line)
 	return r;
 }
 
-/* What the call has written into the guest's memory is left out. */
+/* The trace line leaves out what the call has written into the guest's memory. */
 static int say_call(struct agent *a, const struct seccomp_notif *req)
 {
 	const uint64_t *args = (const uint64_t *)req->data.args;
@@ -202,7 +205,7 @@ static int say_call(struct agent *a, const struct seccomp_notif *req)
 	sysc_decode((unsigned)req->data.nr, args, in->len ? buf_head(in) : NULL, in->len, a->served->call.ret, NULL, 0,
 		    line, sizeof(line));
 	result = strrchr(line, '=');
-	if (a->served->call.passed && result && result[1]) /* only the kernel and the guest know it */
+	if (a->served->call.passed && result && result[1]) /* Only the kernel and the guest know the result. */
 		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
 	if (a->served->call.waited_ns)
 		(void)snprintf(line + strlen(line), sizeof(line) - strlen(line), " (waited %s for content)",
@@ -240,7 +243,7 @@ int stats_end(struct guest_thread *g)
 		return 0;
 	s->counts[nr].kept += s->call.by == SERVED_KEPT;
 	s->counts[nr].direct += s->call.by == SERVED_DIRECT;
-	if (s->call.passed) { /* this node's kernel counts them, too */
+	if (s->call.passed) { /* The host's kernel counts these calls too. */
 		s->io.reads += sysc_transfer(nr).reads;
 		s->io.writes += sysc_transfer(nr).writes;
 	}
@@ -255,14 +258,15 @@ void stats_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool dir
 	if (!bytes || nr >= SERVED_CALLS)
 		return;
 	a->served->counts[nr].bytes += bytes;
-	a->served->news = true;
+	a->served->changed = true;
 	if (!a->served->traced)
 		return;
 	(void)snprintf(line, sizeof(line), "%s(%d, ...) = %" PRIu64 " in several calls", sysc_name(nr), fd, bytes);
-	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line); /* what is sent next fails as well */
+	/* After an error here, the next message fails as well. */
+	(void)!say_line(a, direct ? SERVED_DIRECT : SERVED_KEPT, line);
 }
 
-/* Such calls that the kernel has counted, and we have not. */
+/* Counts the calls `nr` that the kernel has counted, and the agent has not. */
 static void count_unseen(struct agent *a, unsigned nr, uint64_t *counted, uint64_t calls, uint64_t bytes)
 {
 	char line[100];
@@ -272,13 +276,13 @@ static void count_unseen(struct agent *a, unsigned nr, uint64_t *counted, uint64
 	(void)snprintf(line, sizeof(line), "%s(...) = %" PRIu64 " in %" PRIu64 " calls", sysc_name(nr), bytes,
 		       calls - *counted);
 	a->served->counts[nr].direct += calls - *counted;
-	a->served->news = true;
+	a->served->changed = true;
 	*counted = calls;
 	if (a->served->traced)
 		(void)!say_line(a, SERVED_DIRECT, line);
 }
 
-/* The guest reads and writes direct files without us, and nothing else. */
+/* Direct files are all that the guest reads and writes without the agent. */
 static void count_direct(struct agent *a)
 {
 	struct proc_io *was = &a->served->io, now;
@@ -318,17 +322,17 @@ int stats_tell(struct agent *a)
 	cost_ns += (s->untimed.n - s->untimed.told) * s->untimed.trip_ns;
 	s->untimed.told = s->untimed.n;
 	count_direct(a);
-	if (!s->news && !cost_ns)
+	if (!s->changed && !cost_ns)
 		return 0;
 	s->told_ns = s->cost_ns;
-	s->news = false;
+	s->changed = false;
 	return send_counts(a, cost_ns);
 }
 
 int stats_tell_counts(struct agent *a)
 {
 	count_direct(a);
-	return a->served->news ? send_counts(a, 0) : 0;
+	return a->served->changed ? send_counts(a, 0) : 0;
 }
 
 uint64_t stats_call_us(struct agent *a, uint64_t timed_us)
@@ -345,8 +349,8 @@ uint64_t stats_call_us(struct agent *a, uint64_t timed_us)
 uint64_t stats_as_calls(struct agent *a, uint64_t call_us)
 {
 	struct served *s = a->served;
-	uint64_t each = (call_us > TRIP_US ? call_us : TRIP_US) * NSEC_PER_USEC,
-		 n = (s->cost_ns - s->counted_ns) / each;
+	uint64_t each = MAX(call_us, TRIP_US) * NSEC_PER_USEC;
+	uint64_t n = (s->cost_ns - s->counted_ns) / each;
 
 	s->counted_ns += n * each;
 	return s->as_calls += n;

@@ -1,34 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Calls that are home's, but are served on this node: how many, which, and what they cost the guest. */
+/* Statistics of the calls that belong to home but are served on this node, and of what waiting for home costs the
+ * guest. */
 #ifndef GODWIT_GUEST_STATS_H
 #define GODWIT_GUEST_STATS_H
 
-#include "answer.h"
+#include "threads.h"
 
-struct served *stats_new(void); /* NULL: out of memory */
-void stats_forget_maker(struct agent *a); /* in the agent of a child */
+/* Returns null if memory is short. */
+struct served *stats_new(void);
+/* Resets the statistics in the agent of a child. */
+void stats_forget_maker(struct agent *a);
 
-/* Around the decision what becomes of a call. One that is answered in between, and not by home, counts. */
-void stats_begin(struct agent *a, const struct seccomp_notif *req);
-void stats_answer(struct agent *a, uint64_t id, const struct answer *x);
-void stats_directly(struct agent *a); /* by a file that this node has itself; else it counts as kept */
-void stats_spins(struct agent *a); /* it is a part of a spin, and so does not count */
+/* stats_begin() and stats_end() enclose the dispatch of a call. A call counts if it is answered in between, and not by
+ * home. `mem` reads the call's input for a trace. `has_direct` says that the guest has or has had direct files. */
+void stats_begin(struct agent *a, const struct seccomp_notif *req, const struct sysc_memory *mem, bool has_direct);
+void stats_answer(struct agent *a, uint64_t id, int64_t ret, enum answer_source from);
+/* Counts the current call as served by a direct file. Otherwise it counts as kept. */
+void stats_directly(struct agent *a);
+/* Excludes the current call, as it is part of a spin. */
+void stats_spins(struct agent *a);
 int stats_end(struct guest_thread *g) _must_check_;
-/* The guest has read or written so much by a window, in calls that nobody has seen. */
+/* Counts bytes that the guest has read or written through a window, in calls that the agent has not seen. */
 void stats_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);
-uint64_t stats_cost_ns(struct agent *a, uint64_t ns); /* of a wait for home that has taken so long */
-int stats_crowding_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* HELPER_CROWDING */
-void stats_waited(struct agent *a, uint64_t ns); /* the guest's calls had to wait so long for the network */
-void stats_trip(struct agent *a, uint64_t ns); /* one that is no CALL has taken so long */
+/* Returns the cost of a wait for home that has taken this long. */
+uint64_t stats_cost_ns(struct agent *a, uint64_t ns);
+/* Handles HELPER_CROWDING. */
+int stats_crowding_told(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+/* Counts time for which the guest's calls have waited for the network. */
+void stats_waited(struct agent *a, uint64_t ns);
+/* Counts a round trip that is not a CALL. Its duration is ignored if it may have been queued behind pages. */
+void stats_trip(struct agent *a, uint64_t ns, bool behind_pages);
 
-int stats_tell(struct agent *a) _must_check_; /* SERVED, if there is anything new */
-int stats_tell_counts(struct agent *a) _must_check_; /* as the guest may leave; without the cost, which pings count */
-void stats_untimed(const struct guest_thread *g); /* its CALL is answered, and may have slept at home */
-/* What a forwarded call has cost on average since the last question, when those that were timed took timed_us. */
+/* Encodes SERVED, if anything has changed. */
+int stats_tell(struct agent *a) _must_check_;
+/* Encodes SERVED for a guest that may leave. The cost is left out, as the pings report it. */
+int stats_tell_counts(struct agent *a) _must_check_;
+/* Counts a thread's answered CALL that may have slept at home. */
+void stats_untimed(const struct guest_thread *g);
+/* Returns the average cost of a forwarded call since the last query, given that the timed calls took `timed_us`. */
 uint64_t stats_call_us(struct agent *a, uint64_t timed_us);
-/* As how many forwarded calls of call_us all that counts, since the guest came. */
+/* Returns all cost since the guest's arrival as a number of forwarded calls of `call_us` each. */
 uint64_t stats_as_calls(struct agent *a, uint64_t call_us);
 bool stats_is_traced(const struct agent *a);
-int stats_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* SERVED_TRACE */
+/* Handles SERVED_TRACE. */
+int stats_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_;
 
 #endif

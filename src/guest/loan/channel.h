@@ -117,7 +117,7 @@ struct exchange {
 	struct places places;
 };
 
-/* Those that take a call return as in core/answer.h. channels.c; the first four are what a kind supplies: loans.c. */
+/* Those that take a call return as in answer/answer.h. channels.c; the first four are what a kind supplies: loans.c. */
 int channel_take(struct agent *a, const struct loan_grant *m) _must_check_;
 int channel_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
 int channel_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events) _must_check_;

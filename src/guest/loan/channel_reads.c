@@ -106,7 +106,7 @@ size_t channel_add(struct agent *a, struct channel *c, const struct wire_channel
 		loop_arrived(a->loop, 0);
 		note_wait(a, c, way_ns);
 		entries_note_edge(c, POLLIN);
-		a->loans_news = true;
+		a->loans_due = true;
 	}
 	while (c->in.end < until) {
 		struct iovec to = ring_span(c, c->in.end, until);
@@ -137,7 +137,7 @@ int channel_bytes(struct agent *a, const uint8_t *body, size_t n)
 		entries_note_edge(c, POLLIN);
 	c->in.from_home = m.at + m.content.len;
 	c->in.behind = m.behind;
-	a->loans_news = true;
+	a->loans_due = true;
 	short_cut_go_on(c);
 	return 0;
 }

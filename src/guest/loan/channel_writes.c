@@ -8,7 +8,6 @@
  */
 #include "channel.h"
 #include "guest/core/link.h"
-#include "guest/signal/signals.h"
 #include "guest/time/clock.h"
 
 #include <errno.h>
@@ -139,7 +138,7 @@ int channel_room(struct agent *a, const uint8_t *body, size_t n)
 		c->out.state = ROOM_ANSWERED;
 		c->out.full_ns = clock_mono_ns();
 	}
-	a->loans_news = true;
+	a->loans_due = true;
 	return 0;
 }
 

@@ -8,7 +8,7 @@
 #include "channel.h"
 #include "events.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -141,7 +141,7 @@ int channel_take(struct agent *a, const struct loan_grant *m)
 	}
 	c->seq = a->seq;
 	entries_note_edge(c, POLLIN | POLLOUT);
-	a->loans_news = true; /* a wait that is held may have it in its list */
+	a->loans_due = true; /* a wait that is held may have it in its list */
 	return channel_tell(a, c, 0, 0);
 }
 
@@ -166,7 +166,7 @@ int channel_give_back(struct agent *a, struct loan *l)
 		watch_forget(a, c->entries[i].set);
 	short_cut_end(a, c);
 	free_channel(a, c);
-	a->loans_news = true;
+	a->loans_due = true;
 	return r;
 }
 

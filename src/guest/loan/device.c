@@ -5,7 +5,6 @@
  * Promise: a call gets what home could have given. Must not: send home anything for it, not even at the end.
  */
 #include "lent.h"
-#include "guest/core/forward.h"
 
 #include <errno.h>
 #include <string.h>

@@ -15,13 +15,10 @@
  * plug every call of the stub fails. direct_offers.c takes files, and direct_calls.c has the calls that reach us.
  */
 #include "direct_table.h"
-#include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "guest/task/suspend.h"
 #include "guest/core/link.h"
-#include "guest/move/start.h"
-#include "guest/core/memory.h"
-#include "guest/move/postcopy.h"
+#include "guest/memory/access.h"
+#include "guest/memory/postcopy.h"
 #include "guest/core/threads.h"
 
 #include <errno.h>
@@ -85,7 +82,7 @@ void loans_bar_direct(struct agent *a)
 /* A thread waits in the call `id`. */
 int direct_put_at(struct agent *a, uint64_t id, int fd, int number)
 {
-	struct seccomp_notif_addfd add = {.id = suspend_present_id(a, id),
+	struct seccomp_notif_addfd add = {.id = answer_current_id(a, id),
 					  .flags = SECCOMP_ADDFD_FLAG_SETFD,
 					  .srcfd = (uint32_t)fd,
 					  .newfd = (uint32_t)number};
@@ -125,14 +122,14 @@ void direct_remove(struct agent *a, struct direct_file *f)
 		epoch_note(a->epoch, EPOCH_WAY_CLOSES);
 	loan_remove(&a->loans->table, &f->loan);
 	free(f);
-	agent_note_lease(a);
+	threads_note_lease(a);
 	direct_set_gate(a);
 }
 
 /* At the bound of the guests' memory a call fails that needs a page, until godwitd has raised it. True: try again. */
 static bool was_short(ssize_t r, uint64_t *until)
 {
-	return (r == -ENOMEM || r == -EFAULT) && agent_bear_shortage(until);
+	return (r == -ENOMEM || r == -EFAULT) && agent_wait_for_memory(until);
 }
 
 static ssize_t read_piece(int fd, void *to, size_t size, off_t at)
@@ -300,7 +297,7 @@ int direct_send_back_due(struct agent *a, uint64_t id)
 		if (f->loan.state == LOAN_RECALLED)
 			r = direct_send_back(a, f, LOAN_USED, id);
 	}
-	a->loans_news |= all->closing && a->threads_n > 1; /* for the calls that were held */
+	a->loans_due |= all->closing && a->threads_n > 1; /* for the calls that were held */
 	all->closing = false;
 	direct_set_gate(a);
 	return r;
@@ -308,7 +305,7 @@ int direct_send_back_due(struct agent *a, uint64_t id)
 
 static bool may_be_in_file(const struct guest_thread *g)
 {
-	return g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES &&
+	return g->t.stop == TRACEE_RUNNING && g->phase != THREAD_EXITING &&
 	       (g->call.phase == CALL_NONE || g->call.phase == CALL_WAITS_HERE);
 }
 
@@ -336,9 +333,9 @@ void direct_make_due(struct agent *a, struct direct_file *f)
 	if (f->loan.state == LOAN_OFFERED)
 		return;
 	f->loan.state = LOAN_RECALLED;
-	agent_note_lease(a);
+	threads_note_lease(a);
 	(void)direct_close_gate(a, NULL);
-	a->loans_news = true;
+	a->loans_due = true;
 }
 
 int direct_recall(struct agent *a, struct loan *l)
@@ -349,7 +346,7 @@ int direct_recall(struct agent *a, struct loan *l)
 
 void direct_stopped(struct agent *a)
 {
-	a->loans_news |= a->loans->direct && a->loans->direct->closing;
+	a->loans_due |= a->loans->direct && a->loans->direct->closing;
 }
 
 int loans_go_on(struct agent *a)

@@ -8,12 +8,11 @@
  */
 #include "direct_table.h"
 #include "events.h"
-#include "guest/core/forward.h"
 #include "guest/time/clock.h"
 #include "guest/stub/detours.h"
-#include "guest/task/family.h"
-#include "guest/core/memory.h"
-#include "guest/move/postcopy.h"
+#include "guest/core/family.h"
+#include "guest/memory/access.h"
+#include "guest/memory/postcopy.h"
 #include "guest/core/stats.h"
 #include "guest/core/threads.h"
 

@@ -12,7 +12,6 @@
 #include "guest/time/clock.h"
 #include "guest/core/link.h"
 #include "opener.h"
-#include "guest/move/start.h"
 #include "guest/core/threads.h"
 
 #include <errno.h>

@@ -12,7 +12,7 @@
  * GROWN_NS.
  */
 #include "direct_table.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 
 #include <fcntl.h>
 #include <limits.h>

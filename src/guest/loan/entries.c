@@ -5,7 +5,7 @@
  * not make again as it is, or one of a set on which another thread waits at home.
  */
 #include "channel.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 
 #include <errno.h>
 #include <sys/epoll.h>
@@ -80,7 +80,7 @@ int entries_control(struct guest_thread *g, const struct seccomp_notif *req)
 	c->edges[i] = EPOLLIN | EPOLLOUT;
 	c->entries_n += op == EPOLL_CTL_ADD;
 	c->served++;
-	g->a->loans_news = true; /* another thread may wait on the set */
+	g->a->loans_due = true; /* another thread may wait on the set */
 	return answer_value(g->a, req->id, 0);
 }
 

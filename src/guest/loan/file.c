@@ -18,11 +18,10 @@
  * anything else.
  */
 #include "lent.h"
-#include "guest/core/forward.h"
 #include "guest/time/clock.h"
 #include "direct.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/stats.h"
 #include "guest/core/threads.h"
 #include "guest/stub/windows.h"
@@ -64,8 +63,8 @@ static void forget_file(struct agent *a, struct guest_file *f)
 	cleanup_closep(&f->direct);
 	cleanup_closep(&f->twin.fd);
 	free(f);
-	agent_note_lease(a);
-	a->loans_news = true; /* for those that wait for content */
+	threads_note_lease(a);
+	a->loans_due = true; /* for those that wait for content */
 }
 
 int file_give_back(struct agent *a, struct loan *l)

@@ -9,9 +9,8 @@
  */
 #include "lent.h"
 #include "guest/cache/cache.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 
 #include <errno.h>

@@ -7,7 +7,6 @@
 #include "channel.h"
 #include "guest/core/link.h"
 #include "guest/core/stats.h"
-#include "guest/signal/signals.h"
 #include "guest/time/clock.h"
 
 #include <errno.h>
@@ -37,7 +36,7 @@ static void on_wake(void *arg)
 	struct agent *a = arg;
 
 	a->loans->channels->wake = NULL;
-	a->loans_news = true;
+	a->loans_due = true;
 }
 
 static bool wake_by(struct agent *a, uint64_t ns)

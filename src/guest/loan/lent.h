@@ -6,8 +6,8 @@
 #include "blocks.h"
 #include "content.h"
 #include "loans.h"
-#include "guest/cache/epoch.h"
-#include "guest/core/answer.h"
+#include "guest/core/epoch.h"
+#include "guest/answer/answer.h"
 #include "guest/memory/dedup.h"
 #include "guest/stub/pace.h"
 #include "guest/stub/windows.h"
@@ -162,7 +162,7 @@ bool term_lasts(const struct agent *a); /* home has said lately enough that it i
 /* A call went home at that time of ours, and was answered at that time of home's. */
 void term_note_answer(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mono_ns);
 
-/* Those that take a call return as in core/answer.h. */
+/* Those that take a call return as in answer/answer.h. */
 void reads_note_reply(struct agent *a); /* a trip has ended */
 int reads_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
 int reads_same(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SAME */

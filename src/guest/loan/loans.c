@@ -9,7 +9,6 @@
 #include "events.h"
 #include "lent.h"
 #include "long_calls.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
 #include "guest/time/clock.h"
 
@@ -19,7 +18,8 @@
 static const struct kind {
 	/* LOAN_GRANT; NULL: its first data bring it. Returns LOAN_USED, why it goes back at once, or -errno. */
 	int (*take)(struct agent *a, const struct loan_grant *m);
-	int (*serve)(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l); /* as in core/answer.h */
+	int (*serve)(struct guest_thread *g, const struct seccomp_notif *req,
+		     struct loan *l); /* as in answer/answer.h */
 	/* Before a trip, for a call or NULL. It may change the events. If it goes on, home is brought up to date. */
 	int (*sync)(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events);
 	int (*give_back)(struct agent *a, struct loan *l); /* that goes with what is sent next */
@@ -202,7 +202,7 @@ int loans_event(struct agent *a, enum loans_event event)
 	case LOANS_PING:
 		return tell_served(a);
 	case LOANS_SIGNAL:
-		a->loans_news = true; /* for a call that is held */
+		a->loans_due = true; /* for a call that is held */
 		return writes_flush(a);
 	case LOANS_FAULT:
 		r = end_loans(a, LOAN_AT_FAULT);
@@ -238,7 +238,7 @@ int loan_refuse(struct agent *a, uint32_t id, enum loan_how how)
 {
 	int r = loan_put_return(link_out(a->link), id, how, NULL);
 
-	agent_note_lease(a);
+	threads_note_lease(a);
 	return r < 0 ? r : agent_send(a);
 }
 

@@ -6,9 +6,9 @@
  * or more than a few parts in memory.
  */
 #include "long_calls.h"
-#include "guest/core/forward.h"
 #include "lent.h"
 #include "guest/core/link.h"
+#include "guest/core/bring_home.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,7 +37,7 @@ struct long_call {
 static int ask_for_less(struct guest_thread *g, struct seccomp_notif req)
 {
 	req.data.args[2] = AT_ONCE;
-	g->a->loans_news = true;
+	g->a->loans_due = true;
 	return answer_later(g, CALL_NEEDS_TURN, &req, 0);
 }
 
@@ -50,14 +50,13 @@ static int ask_ahead(struct agent *a, struct long_call *c)
 	return r < 0 ? r : agent_send(a);
 }
 
-static int begin_call(struct guest_thread *g, const struct seccomp_notif *req, struct long_call *c)
+int loans_send_long(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
+	struct long_call *c = a->loans->long_call;
 	struct wire_long_call m = {.tid = g->image->tid, .nr = (uint16_t)req->data.nr, .bytes = c->places.bytes};
-	int r = agent_note_forwarded(g, req);
+	int r;
 
-	if (r < 0)
-		return r;
 	g->held = *req;
 	c->seq = m.seq = g->call.seq;
 	c->tid = m.tid;
@@ -65,10 +64,10 @@ static int begin_call(struct guest_thread *g, const struct seccomp_notif *req, s
 	r = wire_long_call_encode(&m, link_out(a->link));
 	if (r == 0)
 		r = c->writes ? agent_send(a) : ask_ahead(a, c);
-	return r < 0 ? r : 1;
+	return r;
 }
 
-int loans_serve_long(struct guest_thread *g, const struct seccomp_notif *req)
+int loans_accept_long(struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted)
 {
 	const struct sysc_transfer t = sysc_transfer((unsigned)req->data.nr);
 	_cleanup_free_ struct long_call *c = NULL;
@@ -88,7 +87,8 @@ int loans_serve_long(struct guest_thread *g, const struct seccomp_notif *req)
 	c->fd = (int)req->data.args[0];
 	c->writes = t.writes;
 	a->loans->long_call = take_ptr(c);
-	return begin_call(g, req, a->loans->long_call);
+	*ret_accepted = true;
+	return CALL_WAITS;
 }
 
 int long_call_written(const struct agent *a)
@@ -130,7 +130,7 @@ static struct long_call *call_of(const struct agent *a, uint64_t seq)
 static void end_call(struct agent *a)
 {
 	free(take_ptr(a->loans->long_call));
-	a->loans_news = true; /* for the next one */
+	a->loans_due = true; /* for the next one */
 }
 
 int64_t long_call_replied(struct guest_thread *g, int64_t ret)

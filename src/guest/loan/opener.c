@@ -4,7 +4,7 @@
  * godwitd and the launcher decide whether that user gets an opener, as they do for commands of other nodes.
  */
 #include "opener.h"
-#include "guest/orders.h"
+#include "guest/core/daemon.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -28,7 +28,7 @@ int opener_start(struct agent *a, uint32_t uid)
 	theirs = pair[1];
 	r = wire_helper_opener_encode(&(struct wire_helper_opener){.uid = uid}, &b);
 	if (r == 0)
-		r = (int)sock_send_fd(orders_connection(a), buf_head(&b), b.len, theirs);
+		r = (int)sock_send_fd(daemon_socket(a), buf_head(&b), b.len, theirs);
 	return r < 0 ? r : take_fd(&ours);
 }
 

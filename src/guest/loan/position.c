@@ -9,7 +9,6 @@
  * SEEK_END is a trip. So is SEEK_CUR until home has told the position, which it never does with O_APPEND.
  */
 #include "lent.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
 
 #include <errno.h>

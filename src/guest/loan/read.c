@@ -6,9 +6,8 @@
  * file_serve() has done.
  */
 #include "lent.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/cache/cache.h"
 #include "guest/core/stats.h"
 #include "guest/core/affinity.h"
@@ -177,7 +176,7 @@ int reads_content(struct agent *a, const uint8_t *body, size_t n)
 	if (!m.content.len) /* home will say what is wrong */
 		return file_give_back(a, &f->loan);
 	content_add(&f->content, m.at, m.content.data, m.content.len);
-	a->loans_news = true;
+	a->loans_due = true;
 	return 0;
 }
 
@@ -193,7 +192,7 @@ int reads_same(struct agent *a, const uint8_t *body, size_t n)
 		return scans_content(a, f, (struct wire_bytes){NULL, m.bytes});
 	if (m.round == f->content.round) /* else the ring may have other bytes there by now */
 		content_confirm(&f->content, m.at, m.bytes);
-	a->loans_news = true;
+	a->loans_due = true;
 	return 0;
 }
 

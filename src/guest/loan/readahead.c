@@ -3,19 +3,18 @@
  * A guest that goes through a file without a lease: one that somebody has open for writing, as a database or Fortran
  * does, or one on ZFS. What follows the bytes that it asks for serves only the calls that come at once.
  * Promise: it is as if the guest had made those calls at the moment when home read. Must not: use that content once the
- * guest may have learned or done anything else, or a clock could show it to be too old (cache/epoch.h).
+ * guest may have learned or done anything else, or a clock could show it to be too old (core/epoch.h).
  *
  * While the guest is quick, the next part is on its way. That is of a later moment, so the guest never goes back from
  * it. A window shows a part until the agent hears anything: a message, a call, or a reading of a clock that
  * would show the part to be too old.
  */
 #include "lent.h"
-#include "guest/core/forward.h"
 #include "guest/time/clock.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
-#include "guest/core/iovec.h"
+#include "guest/memory/access.h"
+#include "guest/answer/iovec.h"
 #include "guest/core/stats.h"
 #include "guest/core/affinity.h"
 
@@ -199,7 +198,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 
 	/* What the guest gets now is news to all else that home has said. Its next reading of a clock comes to us
 	 * again, so what is too old for its last one must be dropped. */
-	s->stamp.news = holds ? s->stamp.news : 0;
+	s->stamp.messages = holds ? s->stamp.messages : 0;
 	epoch_renew(a->epoch, &s->stamp);
 	agent_clock_watch_alone(a);
 	f->read_to = at + want;
@@ -291,13 +290,13 @@ int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes conte
 	struct scan_part *p = s->now.awaited ? &s->now : &s->next;
 	bool held = epoch_is_last(a->epoch, &s->stamp);
 
-	epoch_note(a->epoch, EPOCH_NEWS);
+	epoch_note(a->epoch, EPOCH_MESSAGE);
 	if (signal_loan_end_now(a) < 0) /* such bytes may tell the guest that a signal was sent */
 		return -ENOMEM;
 	if (!f->asks)
 		return -EPROTO;
 	loop_arrived(a->loop, 0);
-	a->loans_news = true;
+	a->loans_due = true;
 	if (--f->asks || s->file != f->loan.id || !p->awaited) /* a later question counts */
 		return 0;
 	if (content.len > p->bytes)

@@ -7,10 +7,9 @@
  * decides what becomes of children.
  */
 #include "lent.h"
-#include "guest/signal/actions.h"
-#include "guest/core/forward.h"
+#include "guest/core/sigactions.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 #include "guest/stub/windows.h"
 

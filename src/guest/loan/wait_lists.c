@@ -4,7 +4,7 @@
  * Promise: memory is written as fs/select.c would leave it. Must not: judge arguments that the kernel may refuse.
  */
 #include "channel.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 
 #include <errno.h>
 #include <limits.h>

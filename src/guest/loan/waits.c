@@ -6,7 +6,6 @@
  * at home, and its channels go back. Must not: answer one that has a signal mask of its own.
  */
 #include "channel.h"
-#include "guest/signal/signals.h"
 #include "guest/time/clock.h"
 
 #include <errno.h>
@@ -51,7 +50,7 @@ int64_t loans_interrupt(struct guest_thread *g)
 static int send_home(struct guest_thread *g, const struct seccomp_notif *req, enum wait_stage stage)
 {
 	g->wait.stage = stage;
-	g->a->loans_news = true;
+	g->a->loans_due = true;
 	return answer_later(g, CALL_AWAITS, req, 0);
 }
 

@@ -147,6 +147,6 @@ int watches_told(struct agent *a, const uint8_t *body, size_t n)
 	if (m.question)
 		loop_arrived(a->loop, 0);
 	agent_clock_heard(a, m.home_mono_ns);
-	a->loans_news = true;
+	a->loans_due = true;
 	return 0;
 }

@@ -9,11 +9,9 @@
  */
 #include "channel.h"
 #include "guest/memory/exclusive_shm.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
-#include "guest/signal/signals.h"
 #include "long_calls.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/stats.h"
 #include "guest/core/affinity.h"
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See absent_pages.h. */
 #include "absent_pages.h"
-#include "guest/core/memory.h"
-#include "guest/move/start.h"
+#include "access.h"
 #include "guest/core/threads.h"
 
 #include <linux/userfaultfd.h>

@@ -12,7 +12,7 @@
  */
 #include "exclusive_shm.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "access.h"
 #include "guest/core/threads.h"
 
 #include <errno.h>

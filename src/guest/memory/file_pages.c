@@ -18,17 +18,16 @@
  */
 #include "file_pages.h"
 #include "absent_pages.h"
-#include "guest/core/forward.h"
 #include "guest/core/link.h"
-#include "guest/loan/loans.h"
-#include "map.h"
-#include "guest/core/memory.h"
+#include "paging.h"
+#include "access.h"
 #include "guest/core/stats.h"
-#include "guest/move/start.h"
 #include "guest/core/threads.h"
 #include "dedup.h"
-#include "guest/task/preexec.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
+#include "guest/core/bring_home.h"
+#include "guest/core/young.h"
+#include "mappings.h"
 
 #include <errno.h>
 #include <linux/userfaultfd.h>
@@ -115,7 +114,7 @@ static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 		p->asked = v;
 		p->asked_room = room;
 	}
-	r = loans_event(a, LOANS_SPEAK);
+	r = a->paging_listener->before_request(a);
 	if (r == 0)
 		r = wire_page_request_encode(&m, link_out(a->link));
 	if (r == 0)
@@ -193,7 +192,7 @@ static struct uffdio_range choose_block(struct agent *a, const struct image_vma 
 static bool may_come_ahead(struct agent *a, uint64_t addr)
 {
 	return a->file_pages->asked_n < AHEAD_MOST / PIECE && !file_page_is_awaited(a, addr) &&
-	       !agent_map_pending(a, addr) && pages_present(a->pagemap, addr) == 0;
+	       !mappings_pending_at(a, addr) && pages_present(a->pagemap, addr) == 0;
 }
 
 /* Asks for the page, unless it is on its way, and for what the guest is likely to touch next. */
@@ -281,7 +280,7 @@ void agent_on_fault(void *arg, int fd, uint32_t events)
 	while (read(fd, &msg, sizeof(msg)) == sizeof(msg)) {
 		if (msg.event == UFFD_EVENT_FORK)
 			a->family->forked_uffd = (int)msg.arg.fork.ufd;
-		if (msg.event != UFFD_EVENT_PAGEFAULT || agent_map_pending(a, msg.arg.pagefault.address))
+		if (msg.event != UFFD_EVENT_PAGEFAULT || mappings_pending_at(a, msg.arg.pagefault.address))
 			continue;
 		if (passes_fault(a, &msg))
 			return;
@@ -441,5 +440,5 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 	count_wait(a, &asked, m.data.len);
 	/* Who waits for a page that has not come asks for it again. */
 	(void)ioctl(a->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
-	return r < 0 && a->maker ? preexec_needs_agent(a) : r; /* it may have been killed, and its maker goes on */
+	return r < 0 && a->maker ? young_needs_agent(a) : r; /* it may have been killed, and its maker goes on */
 }

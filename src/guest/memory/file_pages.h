@@ -7,6 +7,8 @@
 
 struct file_pages *file_pages_new(void); /* NULL: out of memory */
 void file_pages_forget_maker(struct agent *a); /* in the agent of a child: no answer is for us */
+/* Starts to serve the guest's page faults. The link must be up, as the pages come by it. */
+int agent_serve_faults(struct agent *a) _must_check_;
 void agent_on_fault(void *arg, int fd, uint32_t events);
 /* Every fault that still waits is made again: another agent may have taken it, and ended. */
 void agent_fault_again(struct agent *a);

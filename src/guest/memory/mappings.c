@@ -10,10 +10,8 @@
  * The exception is the state of getrandom(), which nearly every program of a recent C library has, and never unmaps.
  */
 #include "mappings.h"
-#include "guest/core/memory.h"
-#include "shared_objects.h"
+#include "access.h"
 #include "guest/core/threads.h"
-#include "guest/stub/windows.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -30,6 +28,8 @@ struct mappings {
 	struct maps_reader reader; /* open while those are being read */
 	bool spoilt; /* the guest has mapped a file meanwhile, perhaps where they show memory */
 	bool advised;
+	struct sysc_range hidden; /* The agent maps the file `hidden_ino` in this range for its own use. */
+	uint64_t hidden_ino;
 };
 
 struct mappings *mappings_new(void)
@@ -45,6 +45,49 @@ void mappings_note_advice(struct agent *a)
 bool mappings_may_be_guarded(const struct agent *a)
 {
 	return a->mappings->advised || a->b.guards.n;
+}
+
+bool mappings_is_shared_object(const struct agent *a, uint64_t addr)
+{
+	const struct image_vma *v = maps_find(&a->b.target, addr);
+
+	return v && (v->flags & VMA_AT_HOME);
+}
+
+bool mappings_pending_in(const struct agent *a, uint64_t start, uint64_t end)
+{
+	for (size_t i = 0; i < a->threads_n; i++) {
+		const struct agent_call *c = &a->threads[i]->call;
+
+		if (call_is_pending_map(c) && start < c->args[0] + c->args[1] && c->args[0] < end)
+			return true;
+	}
+	return false;
+}
+
+bool mappings_pending_at(const struct agent *a, uint64_t addr)
+{
+	return mappings_pending_in(a, addr, addr + 1);
+}
+
+void mappings_hide(struct agent *a, struct sysc_range range, uint64_t ino)
+{
+	a->mappings->hidden = range;
+	a->mappings->hidden_ino = ino;
+}
+
+static void drop_hidden(const struct mappings *all, struct image_maps *m)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < m->n; i++) {
+		const struct image_vma *v = &m->v[i];
+		bool in_range = v->start >= all->hidden.start && v->start < all->hidden.end;
+
+		if (!in_range || !v->file || m->files[v->file - 1].ino != all->hidden_ino)
+			m->v[n++] = *v;
+	}
+	m->n = n;
 }
 
 /* The stub has cut vvar's place into pieces; the next host looks for a place for its own. */
@@ -64,7 +107,7 @@ static void join_vvar(struct image_maps *m)
 /* Turns memfd mappings back into files' ranges, and marks the vdso's copy and what is left of vvar's place. */
 static int translate_mappings(struct agent *a, struct image_maps *m, struct err *e)
 {
-	windows_hide(a, m);
+	drop_hidden(a->mappings, m);
 	for (size_t i = 0; i < m->n; i++) {
 		struct image_vma *v = &m->v[i];
 		uint64_t offset = v->offset;
@@ -80,7 +123,7 @@ static int translate_mappings(struct agent *a, struct image_maps *m, struct err 
 
 			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
 			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
-			v->flags |= shared_objects_have(a, v->start) ? VMA_AT_HOME : 0;
+			v->flags |= mappings_is_shared_object(a, v->start) ? VMA_AT_HOME : 0;
 			v->flags |= had && had->file == v->file ? had->flags & VMA_SHARED : 0;
 			if (!v->file)
 				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
@@ -113,7 +156,7 @@ static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags,
 	uint64_t until = 0;
 	int r;
 
-	while (lacks_memory(r = maps_read(m, pid, with_flags, e), pid) && agent_bear_shortage(&until)) {
+	while (lacks_memory(r = maps_read(m, pid, with_flags, e), pid) && agent_wait_for_memory(&until)) {
 		if (e)
 			*e = (struct err){0};
 	}

@@ -16,5 +16,12 @@ int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e) _
 /* The guest may have guarded pages, or said what fork() and core dumps do with a mapping. */
 void mappings_note_advice(struct agent *a);
 bool mappings_may_be_guarded(const struct agent *a);
+/* From now on, the mappings of this file within the range are left out. stub/windows.c hides its memory so. */
+void mappings_hide(struct agent *a, struct sysc_range range, uint64_t ino);
+/* Returns true if the address lies in a shared object that stays at home: see mmap/shared_objects.c. */
+bool mappings_is_shared_object(const struct agent *a, uint64_t addr);
+/* These functions return true if a file is about to be mapped there. Its pages must not be requested yet. */
+bool mappings_pending_in(const struct agent *a, uint64_t start, uint64_t end);
+bool mappings_pending_at(const struct agent *a, uint64_t addr);
 
 #endif

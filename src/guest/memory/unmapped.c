@@ -6,7 +6,7 @@
  * looks only if the mappings may have changed, and for about a thousandth of the time. Must not: stop the guest.
  */
 #include "unmapped.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
 #include "guest/core/link.h"
 #include "mappings.h"
 #include "guest/core/threads.h"

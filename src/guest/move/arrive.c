@@ -6,16 +6,16 @@
 #include "arrive.h"
 #include "guest/loan/loans.h"
 #include "guest/time/clock.h"
-#include "guest/time/cputime.h"
-#include "guest/task/family.h"
+#include "guest/task/cputime.h"
+#include "guest/core/family.h"
 #include "guest/memory/file_pages.h"
 #include "guest/core/link.h"
-#include "guest/orders.h"
-#include "postcopy.h"
+#include "guest/memory/postcopy.h"
 #include "start.h"
 #include "guest/memory/dedup.h"
 #include "guest/memory/unmapped.h"
 #include "guest/task/barriers.h"
+#include "guest/task/status.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -123,7 +123,7 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 	}
 	if (r == 0)
 		r = agent_run(a);
-	agent_say_status(a);
+	status_report(a);
 	if (r == 0 && fault_point(FAULT_GUEST_STARTED) < 0)
 		agent_end(a, 1, "fault point guest-started");
 	if (r == 0)
@@ -134,5 +134,6 @@ int arrive_go(struct agent *a, const uint8_t *body, size_t n)
 		return r;
 	(void)agent_send(a);
 	postcopy_begin(a);
+	status_watch_growth(a);
 	return 0;
 }

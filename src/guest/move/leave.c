@@ -8,17 +8,20 @@
 #include "guest/loan/loans.h"
 #include "guest/memory/absent_pages.h"
 #include "guest/memory/exclusive_shm.h"
-#include "binding.h"
-#include "guest/time/cputime.h"
+#include "guest/task/binding.h"
+#include "guest/task/cputime.h"
 #include "guest/stub/detours.h"
-#include "guest/core/heartbeat.h"
 #include "guest/memory/mappings.h"
-#include "postcopy.h"
-#include "spill.h"
-#include "guest/core/registers.h"
+#include "guest/memory/postcopy.h"
+#include "guest/spill/spill.h"
+#include "guest/forward/registers.h"
 #include "guest/core/stats.h"
 #include "guest/task/stops.h"
 #include "guest/core/threads.h"
+#include "guest/core/link.h"
+#include "guest/core/sigactions.h"
+#include "guest/memory/rseq.h"
+#include "start.h"
 
 #include <errno.h>
 #include <string.h>
@@ -58,7 +61,7 @@ static int send_image(struct agent *a, struct capture *c, struct err *e)
 	agent_cpu_note(a);
 	for (size_t i = 0; i < threads.n; i++)
 		threads.v[i] = a->threads[i]->image;
-	c->patience_ns = heartbeat_frozen_ns(a); /* to give up is to lose the process */
+	c->patience_ns = agent_link_frozen_timeout_ns(a); /* to give up is to lose the process */
 	r = spill_send_list(a);
 	if (r == 0)
 		r = capture_send(c, &a->b.head, &threads, a->link, e);
@@ -124,7 +127,7 @@ void agent_give_image(struct agent *a)
 		agent_end(a, 1, "process %d cannot leave, as it has the memory of its parent, which spills",
 			  a->home_pid);
 	for (size_t i = 0; i < a->threads_n; i++)
-		registers_fetch_section(a->threads[i]);
+		rseq_fetch_section(a->threads[i]);
 	held = a->freeze == FREEZE_HELD && postcopy_hold(a);
 	if (!held)
 		postcopy_finish(a);
@@ -156,14 +159,29 @@ void agent_give_image(struct agent *a)
 void agent_freeze(struct agent *a, enum freeze_kind how)
 {
 	a->freeze = how;
-	a->loans_news = true;
+	a->loans_due = true;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
 		prompt_raise(g->t.pid, NULL);
-		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES && tracee_interrupt(&g->t) < 0) {
+		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_EXITING && tracee_interrupt(&g->t) < 0) {
 			agent_on_stop(a);
 			break;
 		}
 	}
+}
+
+int agent_resume(struct agent *a)
+{
+	int r;
+
+	actions_forget(a); /* A handler may have been about to start at home. */
+	a->postcopy->leaves = false;
+	if (a->state == AGENT_RUNNING && a->freeze)
+		return agent_cancel_freeze(a);
+	if (a->state != AGENT_FROZEN)
+		return -EPROTO;
+	r = agent_run(a);
+	postcopy_go_on(a);
+	return r;
 }

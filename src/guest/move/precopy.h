@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Memory of the guest that goes home before it. */
+/* Pre-copy sends the guest's memory home while the guest still runs. */
 #ifndef GODWIT_GUEST_PRECOPY_H
 #define GODWIT_GUEST_PRECOPY_H
 
 #include "guest/core/threads.h"
 
-int precopy_begin(struct agent *a, const struct image_maps *maps) _must_check_; /* PRECOPY */
-int precopy_next(struct agent *a) _must_check_; /* PRECOPY_NEXT */
-/* The thread stands, and would go on. True: not now; agent_stands() is called again later. */
-bool precopy_holds(struct guest_thread *g);
-void precopy_replied(struct guest_thread *g); /* its call is about to be answered */
+/* Handles PRECOPY, once the mappings have been read. */
+int precopy_begin(struct agent *a, const struct image_maps *maps) _must_check_;
+/* Handles PRECOPY_NEXT. */
+int precopy_next(struct agent *a) _must_check_;
+/* Notes that the thread's call is about to be answered. */
+void precopy_replied(struct guest_thread *g);
 
 #endif

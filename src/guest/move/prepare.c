@@ -7,12 +7,13 @@
 #include "prepare.h"
 #include "guest/time/clock.h"
 #include "guest/core/threads.h"
+#include "guest/task/clone.h"
 #include "guest/time/futex_timeout.h"
 #include "guest/task/abilities.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
 #include "fence.h"
-#include "postcopy.h"
-#include "spill.h"
+#include "guest/memory/postcopy.h"
+#include "guest/spill/spill.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,22 +5,22 @@
  * Must not: inject anything into a guest whose filter is in force, but calls that the filter leaves native.
  */
 #include "start.h"
-#include "guest/dispatch.h"
 #include "guest/task/abilities.h"
 #include "guest/memory/exclusive_shm.h"
-#include "guest/core/forward.h"
 #include "guest/task/nice.h"
-#include "postcopy.h"
-#include "guest/memory/map.h"
+#include "guest/memory/postcopy.h"
+#include "guest/mmap/map.h"
 #include "guest/memory/shared_maps.h"
-#include "guest/memory/shared_objects.h"
+#include "guest/mmap/shared_objects.h"
 #include "guest/core/affinity.h"
 #include "guest/core/threads.h"
 #include "guest/signal/cpu_faults.h"
 #include "guest/task/cpu_hiding.h"
-#include "guest/task/family.h"
-#include "guest/core/registers.h"
+#include "guest/core/family.h"
 #include "guest/stub/detours.h"
+#include "guest/answer/answer.h"
+#include "guest/memory/file_pages.h"
+#include "guest/task/clone.h"
 
 #include <errno.h>
 #include <linux/filter.h>
@@ -161,14 +161,6 @@ static int install_filter(struct agent *a, struct err *e)
 	return 0;
 }
 
-int agent_serve(struct agent *a)
-{
-	if (!loop_add_fd(a->loop, a->notify, EPOLLIN, agent_on_notify, a))
-		return -ENOMEM;
-	affinity_begin(a);
-	return 0;
-}
-
 int agent_built(struct agent *a, struct err *e)
 {
 	int r = postcopy_prepare(a, e);
@@ -200,7 +192,7 @@ int agent_built(struct agent *a, struct err *e)
 	r = builder_drop_stub(&a->b);
 	if (r < 0)
 		return err_set(e, r, "the stub cannot be unmapped: %s", strerror(-r));
-	if (agent_serve(a) < 0 || agent_serve_faults(a) < 0)
+	if (agent_serve_faults(a) < 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	a->state = AGENT_READY;
 	return 0;

@@ -15,12 +15,12 @@
  * other than ud0, ud1 and ud2; a device instruction; an alignment check; and any fault beside a child of vfork().
  */
 #include "cpu_faults.h"
-#include "guest/core/registers.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 #include "guest/loan/loans.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
+#include "guest/memory/rseq.h"
 
 #include <errno.h>
 #include <string.h>
@@ -62,7 +62,7 @@ static int probe_trap(struct guest_thread *g, struct regs *regs, struct sigframe
 	struct regs at;
 	struct cpu_layout here;
 	ssize_t n = cpu_get_xstate(&g->t, xstate);
-	int r = n < 0 ? (int)n : registers_abort_section(g, regs), failed;
+	int r = n < 0 ? (int)n : rseq_abort_section(g, regs), failed;
 
 	if (r < 0)
 		return r;
@@ -115,18 +115,10 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 	return is;
 }
 
-bool cpu_fault_code_at(void *arg, uint64_t addr, uint8_t *ret)
-{
-	struct agent *a = arg;
-
-	return (!agent_in_file_range(a, addr, 1) || agent_has_page(a, addr)) &&
-	       tracee_read(main_tracee(a), addr, ret, 1) == 0;
-}
-
 /* Would the same instruction, at home, get the same signal, with the same values? */
 static bool same_at_home(struct guest_thread *g, uint64_t ip, const siginfo_t *info, const struct sigframe_trap *t)
 {
-	const struct trap_code code = {cpu_fault_code_at, g->a, ip};
+	const struct trap_code code = {agent_read_code, g->a, ip};
 	uint64_t addr = (uintptr_t)info->si_addr;
 	uint32_t need = trap_page_access(t);
 

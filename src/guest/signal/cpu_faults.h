@@ -11,8 +11,5 @@ int cpu_fault_prepare(struct agent *a, struct err *e) _must_check_; /* before th
 int cpu_fault_ask(struct guest_thread *g) _must_check_;
 int cpu_fault_ask_again(struct guest_thread *g) _must_check_; /* home may have passed over the first time */
 bool cpu_fault_is(const struct guest_thread *g, const struct guest_signal *s); /* has home sent that for it? */
-/* For a struct trap_code, whose arg is the agent. The processor has read the instruction just now, so its bytes are
- * there unless somebody has taken them away since. */
-bool cpu_fault_code_at(void *arg, uint64_t addr, uint8_t *ret);
 
 #endif

@@ -6,9 +6,8 @@
  * and what it keeps out may be on its way here.
  */
 #include "mask.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
-#include "guest/core/memory.h"
+#include "guest/answer/answer.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 #include "guest/loan/loans.h"
 #include "guest/stub/windows.h"

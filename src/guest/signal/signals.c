@@ -10,18 +10,17 @@
  *    |                                      `--- another SIGNAL, or a move: it will fail again ---------> NONE
  *    `--- REPLY to rt_sigreturn() ---> RETURNS --- the thread stands, and gets the frame's registers ---> NONE
  */
-#include "actions.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
+#include "guest/core/sigactions.h"
+#include "guest/answer/answer.h"
+#include "guest/forward/forward.h"
 #include "guest/loan/loans.h"
 #include "guest/time/clock.h"
 #include "guest/core/link.h"
 #include "mask.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 #include "cpu_faults.h"
-#include "guest/task/stops.h"
-#include "guest/core/registers.h"
+#include "guest/forward/registers.h"
 #include "signals.h"
 
 #include <errno.h>
@@ -38,16 +37,6 @@ static struct sigframe_memory frame_memory(struct agent *a)
 	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
 }
 
-void signals_release(struct guest_signal **list)
-{
-	while (*list) {
-		struct guest_signal *s = *list;
-
-		*list = s->next;
-		free(s);
-	}
-}
-
 static void append_signal(struct guest_signal **list, struct guest_signal *s)
 {
 	while (*list)
@@ -56,7 +45,7 @@ static void append_signal(struct guest_signal **list, struct guest_signal *s)
 	*list = s;
 }
 
-static int queue_signal(struct guest_thread *g, struct guest_signal *s)
+static int queue_signal(struct guest_thread *g, struct guest_signal *s, struct guest_thread **ret_ready)
 {
 	int r;
 
@@ -69,14 +58,14 @@ static int queue_signal(struct guest_thread *g, struct guest_signal *s)
 	if (thread_is_held(g))
 		return 0;
 	if (g->phase == THREAD_STACKLESS)
-		g->phase = THREAD_GOES;
+		g->phase = THREAD_NORMAL;
 	r = signals_begin(g);
 	if (r == 0)
-		agent_stands(g);
+		*ret_ready = g;
 	return r;
 }
 
-int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
+int signal_receive(struct agent *a, const uint8_t *body, size_t n, struct guest_thread **ret_ready)
 {
 	struct guest_signal *s;
 	struct guest_thread *g;
@@ -101,8 +90,7 @@ int signal_arrives(struct agent *a, const uint8_t *body, size_t n)
 	if (m.flags & SA_RESETHAND)
 		action_forget(a, signo);
 	agent_clock_heard(a, m.home_mono_ns);
-	r = queue_signal(g, s);
-	return r < 0 ? r : loans_event(a, LOANS_SIGNAL);
+	return queue_signal(g, s, ret_ready);
 }
 
 bool signals_can_wait(const struct guest_thread *g)

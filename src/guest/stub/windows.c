@@ -13,15 +13,12 @@
  * Of two written files whose descriptors differ by a multiple of 256, only one has the window.
  */
 #include "windows.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
+#include "guest/answer/answer.h"
 #include "detours.h"
-#include "guest/move/start.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
 #include "guest/time/clock.h"
 #include "footprint.h"
-#include "guest/task/suspend.h"
-#include "guest/task/stops.h"
+#include "guest/memory/mappings.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -52,7 +49,6 @@ struct windows {
 	enum { WINDOWS_NONE, WINDOWS_MAPPED, WINDOWS_IMPOSSIBLE } state; /* in the guest */
 	uint8_t *memory; /* our mapping of it all; NULL: not made yet */
 	int fd; /* of that, until the guest has it */
-	uint64_t ino;
 	uint64_t taken, used; /* a bit for each ring; used: it has pages */
 	struct window opened[WINDOWS]; /* as we have left each */
 };
@@ -81,7 +77,7 @@ static int make_memory(struct agent *a)
 	for (unsigned i = 0; i < WINDOWS; i++)
 		table[i].at = a->windows->opened[i].at = WINDOW_CLOSED;
 	a->windows->memory = (uint8_t *)table;
-	a->windows->ino = st.st_ino;
+	mappings_hide(a, (struct sysc_range){GUEST_AT, GUEST_AT + SIZE}, st.st_ino);
 	a->windows->fd = take_fd(&fd);
 	return 0;
 }
@@ -163,7 +159,7 @@ uint64_t windows_resident(const struct agent *a)
 static int hand_over(struct agent *a, uint64_t id)
 {
 	_cleanup_close_ int fd = take_fd(&a->windows->fd);
-	struct seccomp_notif_addfd add = {.id = suspend_present_id(a, id),
+	struct seccomp_notif_addfd add = {.id = answer_current_id(a, id),
 					  .flags = SECCOMP_ADDFD_FLAG_SETFD,
 					  .srcfd = (uint32_t)fd,
 					  .newfd = GUEST_FD};
@@ -212,7 +208,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	int r;
 
 	if (!MACHINE_CODE || make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !family_has_memory_alone(a) ||
-	    a->birth)
+	    a->cloning)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
@@ -476,24 +472,9 @@ void windows_forget(struct agent *a)
 	if (a->windows->fd >= 0)
 		(void)close(a->windows->fd);
 	(void)munmap(a->windows->memory, SIZE);
-	*a->windows = (struct windows){.ino = a->windows->ino}; /* a child of vfork() has the mapping, too */
+	*a->windows = (struct windows){0}; /* The mapping stays hidden, as a child of vfork() has it, too. */
 	if (a->clock->page)
 		atomic_store_explicit(&a->clock->page->windows, 0, memory_order_release);
-}
-
-void windows_hide(const struct agent *a, struct image_maps *m)
-{
-	size_t n = 0;
-
-	if (!a->windows)
-		return;
-	for (size_t i = 0; i < m->n; i++) {
-		const struct image_vma *v = &m->v[i];
-
-		if (v->start - GUEST_AT >= SIZE || !v->file || m->files[v->file - 1].ino != a->windows->ino)
-			m->v[n++] = *v;
-	}
-	m->n = n;
 }
 
 size_t windows_hide_text(char *text, size_t n)

@@ -94,7 +94,6 @@ struct window *windows_table(const struct agent *a); /* NULL: there is none */
 uint64_t windows_size(const struct agent *a);
 uint64_t windows_resident(const struct agent *a);
 void windows_forget(struct agent *a); /* in the agent of a child, which has its own page of the clocks by now */
-void windows_hide(const struct agent *a, struct image_maps *m); /* takes their mapping out of the guest's */
-size_t windows_hide_text(char *text, size_t n); /* the same for /proc/PID/maps and smaps; returns what is left */
+size_t windows_hide_text(char *text, size_t n); /* from /proc/PID/maps and smaps; returns what is left */
 
 #endif

@@ -9,8 +9,8 @@
  * inherits it, and only execve(2) undoes it: kernel/sched/membarrier.c.
  */
 #include "barriers.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
+#include "guest/answer/answer.h"
+#include "guest/forward/forward.h"
 #include "guest/core/threads.h"
 
 #include <linux/membarrier.h>

@@ -1,44 +1,35 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A guest forks: home's deputy first, then the guest itself, with the same pid.
- * Promise: a child runs only when it has an agent of its own, and home a shepherd that is linked to it; a maker that
- * shares its memory with the child (vfork) goes on when that has left it. What fails here was never there, for home and
- * for the process, which goes home and makes its child there. Must not: let a task of the family run that no agent
- * looks after.
+ * The guest forks: the deputy first, and then the guest itself, with the same pid.
+ * Promise: a child runs only when an agent serves it, and home has a shepherd that is linked to that agent. A maker
+ * that shares its memory with the child (vfork) continues when the child has released it. A fork that fails here leaves
+ * no trace at home or in the process, which goes home and forks there. Must not: let a task of the family run that no
+ * agent serves.
  *
- * The guest makes the call at the stub's own instruction, with a word that the filter knows. What the kernel would
- * write into memory, we write: it may have to be fetched first. A userfaultfd tells of the fork before the call
- * returns, and gives the child's: mm/userfaultfd.c, dup_userfaultfd().
+ * The guest makes the call at the stub's own instruction, with a word that the filter knows. The agent writes what the
+ * kernel would write into memory, as those pages may have to be fetched first. A userfaultfd reports the fork before
+ * the call returns, and supplies the child's userfaultfd: mm/userfaultfd.c, dup_userfaultfd().
  *
- * A guest also goes home to make a thread or process if another birth in its family has taken more than a second
- * (family.c).
+ * A guest also goes home to create a thread or process if another clone in its family has taken more than a second
+ * (core/family.c).
  */
 #include "fork.h"
-#include "guest/cache/cache.h"
-#include "guest/cache/epoch.h"
-#include "guest/core/answer.h"
-#include "guest/loan/loans.h"
-#include "guest/signal/actions.h"
-#include "guest/core/forward.h"
+#include "guest/answer/answer.h"
+#include "guest/core/sigactions.h"
+#include "guest/forward/forward.h"
 #include "guest/memory/file_pages.h"
-#include "guest/signal/signals.h"
-#include "guest/stub/footprint.h"
 #include "guest/core/link.h"
-#include "guest/move/look_ahead.h"
 #include "guest/memory/mappings.h"
-#include "guest/core/memory.h"
-#include "guest/move/postcopy.h"
-#include "guest/move/start.h"
+#include "guest/memory/access.h"
+#include "guest/memory/postcopy.h"
 #include "guest/core/threads.h"
 #include "fork_lock.h"
-#include "guest/stub/windows.h"
 #include "preexec.h"
-#include "family.h"
-#include "guest/time/clock.h"
-#include "stops.h"
-#include "guest/core/heartbeat.h"
-#include "guest/orders.h"
-#include "guest/time/cputime.h"
+#include "guest/core/family.h"
+#include "guest/core/bring_home.h"
+#include "guest/core/daemon.h"
+#include "guest/spill/spill.h"
+#include "clone.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -61,23 +52,24 @@
 #include "image/pages.h"
 #include "wire/reasons.h"
 
-#define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
-#define NEWS_NS (5 * NSEC_PER_MSEC) /* then it is looked whether the call has failed */
-/* What may come with it; anything else is home's to do. */
-#define PARTED ((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO)) /* of what only home has */
-#define CLEARED ((uint64_t)CLONE_CLEAR_SIGHAND) /* handlers, too; posix_spawn() of glibc 2.38 and newer */
-#define LOANED ((uint64_t)(CLONE_VM | CLONE_VFORK)) /* both or none */
+#define STEP_NS (30 * NSEC_PER_SEC) /* A new process must get a processor within this time, even on a busy host. */
+#define FORK_EVENT_NS (5 * NSEC_PER_MSEC) /* After this time, the agent checks whether the call has failed. */
+/* A fork on the host may have the following flags. Any other flag brings the process home. */
+#define PARTED ((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO)) /* Only home has this state. */
+/* Only home has the handlers, too. posix_spawn() sets this flag since glibc 2.38. */
+#define CLEARED ((uint64_t)CLONE_CLEAR_SIGHAND)
+#define LOANED ((uint64_t)(CLONE_VM | CLONE_VFORK)) /* These two flags must come together. */
 #define HERE \
 	((uint64_t)(CLONE_SETTLS | CLONE_PARENT_SETTID | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID | CLONE_DETACHED))
 
-/* Home's kernel knows what becomes of the other cases: most fail. */
+/* Home's kernel decides the other cases, most of which fail. */
 static bool may_have_pidfd(struct agent *a, const struct guest_fork *f)
 {
 	return !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
 	       agent_mem_writable(a, f->pidfd_at, sizeof(f->pidfd));
 }
 
-/* What the guest asks for; false: not a process that we can make here. */
+/* Parses the guest's call. Returns false if such a process cannot be created here. */
 static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req, struct guest_fork *f)
 {
 	const uint64_t *v = (const uint64_t *)req->data.args;
@@ -118,6 +110,19 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 	       (!(f->flags & LOANED) || (f->flags & LOANED) == LOANED) && f->signal <= (unsigned)SIGRTMAX;
 }
 
+/* The kernel makes the child's copy of the memory, so all of it must be here. Returns false if the pages that the guest
+ * has spilled would not fit. */
+static bool fetch_for_fork(struct agent *a, bool shares_memory)
+{
+	postcopy_finish(a);
+	if (shares_memory)
+		return true;
+	if (!spill_fits_budget(a, 0, IMAGE_TASK_END))
+		return false;
+	postcopy_fetch(a, 0, IMAGE_TASK_END);
+	return true;
+}
+
 int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct seccomp_notif call = *req;
@@ -125,15 +130,16 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	struct guest_fork f;
 	int r;
 
-	if (a->last_pid < 0 || !handover_may_introduce(orders_connection(a)) || a->family->shares ||
-	    !agent_own_call(a) || !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
+	if (a->last_pid < 0 || !handover_may_introduce(daemon_socket(a)) || a->family->shares || !agent_own_call(a) ||
+	    !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
 		return 0;
-	if (agent_has_kind(a, VMA_NAMELESS, 0, IMAGE_TASK_END)) /* two would have it then, and each may go elsewhere */
+	/* Two processes would then share that memory, and each may move elsewhere. */
+	if (agent_has_kind(a, VMA_NAMELESS, 0, IMAGE_TASK_END))
 		return 0;
 	r = fork_lock_wait(g, req);
 	if (r != 0)
 		return r;
-	if (!postcopy_before_fork(a, f.flags & CLONE_VM))
+	if (!fetch_for_fork(a, f.flags & CLONE_VM))
 		return answer_value(a, req->id, -ENOMEM);
 	f.slot = family_claim(a);
 	if (f.slot < 0)
@@ -209,14 +215,14 @@ void fork_cancel(struct agent *a, int64_t pid)
 	}
 }
 
-/* The kernel waits with the fork until somebody has taken its news off the descriptor. */
-static void await_news(void *arg)
+/* The kernel blocks the fork until its event has been read from the userfaultfd. */
+static void await_fork_event(void *arg)
 {
 	struct guest_thread *g = arg;
 	struct agent *a = g->a;
 
 	if (a->family->forked_uffd < 0 && !(g->fork.flags & CLONE_VM))
-		(void)!sock_wait(a->uffd, POLLIN, clock_mono_ns() + NEWS_NS);
+		(void)!sock_wait(a->uffd, POLLIN, clock_mono_ns() + FORK_EVENT_NS);
 	agent_on_fault(a, a->uffd, EPOLLIN);
 	if (a->threads_n == 1 && (a->family->forked_uffd >= 0 || (g->fork.flags & CLONE_VM)))
 		g->t.meanwhile = NULL;
@@ -227,29 +233,29 @@ static int inject_clone(struct guest_thread *g, const struct guest_fork *f, uint
 {
 	struct agent *a = g->a;
 	int64_t error = 0;
-	int r = family_lock_birth(a);
+	int r = family_lock_clone(a);
 
 	if (r < 0)
 		return r;
 	r = thread_next_id(a, f->pid);
 	if (r == 0) {
 		g->t.syscall_ip = agent_own_call(a);
-		g->t.meanwhile = a->uffd >= 0 ? await_news : NULL;
+		g->t.meanwhile = a->uffd >= 0 ? await_fork_event : NULL;
 		g->t.meanwhile_arg = g;
 		r = tracee_fork_open(&g->t, &error, flags, f->child_tid, a->family->word);
 		g->t.meanwhile = NULL;
 		g->t.syscall_ip = 0;
 	}
-	family_unlock_birth(a);
+	family_unlock_clone(a);
 	return r < 0 ? r : (int)error;
 }
 
-/* The child stands at its birth, and has its id where it was to be written. If the kernel has done that, it proves the
- * pid, and the guest is left in its call. */
+/* Leaves the child in its first stop, with its id written where the call asks for it. If the kernel has written the id,
+ * that proves the pid, and the guest is left inside its call. */
 static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struct tracee *child)
 {
 	uint32_t id = 0;
-	/* What the kernel is to write, now or at the child's end, must be there before the child has a copy. */
+	/* The word that the kernel writes, now or at the child's exit, must be present before the child gets a copy. */
 	bool there = (f->flags & (CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)) &&
 		     agent_mem_read(g->a, f->child_tid, &id, sizeof(id)) == 0;
 	bool sets = there && (f->flags & CLONE_CHILD_SETTID);
@@ -271,14 +277,14 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 	if (r == 0 && pid != f->pid)
 		r = -ESRCH;
 	id = (uint32_t)f->pid;
-	if (r == 0 && sets) /* the kernel, too, does not mind when that is not possible */
+	if (r == 0 && sets) /* The kernel also ignores a failure of this write. */
 		(void)!tracee_write_allowed(child, f->child_tid, &id, sizeof(id));
 	if (r < 0)
 		(void)kill(g->t.child, SIGKILL);
 	return r;
 }
 
-/* A call that lasts: it waits for a word of the stub to be something else than it is. */
+/* Parks the child in a call that blocks: a futex wait on a word of the stub, which never changes. */
 static int park_child(struct agent *a, struct tracee *t)
 {
 	struct regs regs;
@@ -295,142 +301,14 @@ static int park_child(struct agent *a, struct tracee *t)
 	return tracee_set_regs(t, &regs);
 }
 
-/* Its own page of the clocks: its agent and its maker's would write into one. */
-static int own_clock(struct agent *a)
+[[noreturn]] static void start_child_agent(struct fork_handover *h, const struct guest_fork *f,
+					   const struct tracee *child, const struct regs *regs, int daemon)
 {
-	struct tracee *t = main_tracee(a);
-	uint64_t at = FAMILY_CLOCKS + a->family->slot * IMAGE_PAGE;
-	struct vdso_clock *page;
-	int64_t v = 0;
-	int r;
-
-	if (a->family->shares || !a->clock->page || !a->b.copy.stub) {
-		a->clock->page = NULL;
-		return 0;
-	}
-	page = mmap(NULL, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, (off_t)at);
-	if (page == MAP_FAILED)
-		return -errno;
-	memcpy(page, a->clock->page, sizeof(*page));
-	a->clock->page = page;
-	t->syscall_ip = agent_own_call(a);
-	r = tracee_syscall(t, &v, SYS_mmap, a->b.copy.stub + IMAGE_PAGE, IMAGE_PAGE, PROT_READ, MAP_SHARED | MAP_FIXED,
-			   (uint64_t)a->b.memfd, at);
-	t->syscall_ip = 0;
-	return r < 0 ? r : v < 0 && v > -4096 ? (int)v : 0;
-}
-
-/* The descriptors of our maker that are not ours, and its guest. */
-static int forget_maker(struct agent *a)
-{
-	agent_link_forget(a);
-	heartbeat_forget(a);
-	look_ahead_forget(a);
-	orders_forget(a);
-	loop_free(a->loop);
-	a->loop = NULL;
-	while (a->threads_n) {
-		struct guest_thread *g = a->threads[a->threads_n - 1];
-
-		if (g->lifeline_watch)
-			(void)close(g->lifeline);
-		g->lifeline_watch = NULL; /* gone with the loop */
-		thread_remove(g);
-	}
-	if (!a->family->shares) {
-		(void)close(a->uffd);
-		a->uffd = a->b.uffd = a->family->forked_uffd;
-	}
-	a->family->forked_uffd = -1;
-	if (a->maps_fd >= 0)
-		(void)close(a->maps_fd);
-	a->maps_fd = -1;
-	(void)close(a->pagemap);
-	a->pagemap = pages_open(a->family->members[a->family->slot].guest);
-	return a->pagemap < 0 && a->pagemap != -ESRCH ? a->pagemap : loop_new(&a->loop);
-}
-
-/* All that we know of the guest is right for its child, too, but for what is a process's own. */
-static int adopt_child(struct agent *a, const struct guest_fork *f, const struct tracee *child, const struct regs *regs)
-{
-	struct guest_thread *g = thread_add(a, f->pid, child->pid);
-
-	if (!g)
-		return -ENOMEM;
-	g->t = *child;
-	g->image->regs = *regs;
-	g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
-	a->home_pid = f->pid;
-	a->mig = f->mig;
-	a->link_id = f->link_id;
-	a->psk_len = f->psk_len;
-	memcpy(a->psk, f->psk, f->psk_len);
-	a->seq = 0;
-	if (f->flags & CLEARED)
-		actions_forget(a);
-	else if (!f->young)
-		actions_forget_since(a, f->actions);
-	a->freeze = 0;
-	a->home_asked = a->stops = a->births = false;
-	agent_cpu_forget(a);
-	a->b.t = &g->t;
-	a->b.head.pid = f->pid;
-	a->b.head.used = (struct image_cpu){0};
-	a->b.head.stopped = false;
-	a->state = AGENT_PREPARED;
-	buf_clear(&a->segments);
-	buf_clear(&a->later);
-	a->epoch->ways = 0;
-	a->cache = cache_new();
-	a->loans = loans_after_fork(a->loans);
-	return a->cache && a->loans ? 0 : -ENOMEM;
-}
-
-/* In the new process: we are the child's agent from now on. */
-[[noreturn]] static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-					    const struct regs *regs, int helper);
-static void become_child_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child,
-			       const struct regs *regs, int helper)
-{
-	struct family_member *m = &a->family->members[f->slot];
-	int r;
-
-	a->young = NULL; /* the others are their maker's agent's */
-	file_pages_forget_maker(a);
-	a->family->slot = (unsigned)f->slot;
-	a->family->born = true;
-	a->family->shares = f->flags & CLONE_VM;
-	a->family->held = 0;
-	a->family->windows = 0;
-	m->route = a->family->slot;
-	atomic_store_explicit(&m->guest, child->pid, memory_order_release);
-	atomic_store_explicit(&m->agent, getpid(), memory_order_release);
-	postcopy_after_fork(a);
-	r = forget_maker(a);
-	if (r == 0)
-		r = adopt_child(a, f, child, regs);
-	if (r == 0)
-		r = own_clock(a);
-	if (r == -ESRCH) /* it has just been killed, which its shepherd has yet to hear: stops.c */
-		r = 0;
-	if (r == 0) {
-		windows_forget(a);
-		footprint_forget();
-		r = loans_event(a, LOANS_FORK);
-	}
-	if (r == 0)
-		r = agent_begin(a);
-	if (r == 0)
-		r = family_listen(a);
-	if (r == 0)
-		r = agent_serve(a);
-	if (r == 0)
-		r = fault_point(FAULT_GUEST_GREET);
-	if (r == 0)
-		r = agent_greet(a, helper);
-	if (r < 0)
-		agent_end(a, 1, "process %d has no agent: %s", a->home_pid, strerror(-r));
-	agent_unwind(); /* else each generation would stand on the stack of all earlier ones */
+	h->fork = *f;
+	h->child = *child;
+	h->regs = *regs;
+	h->daemon = daemon;
+	longjmp(h->start, 1);
 }
 
 /* The child has left the memory that it shared with its maker. */
@@ -445,30 +323,30 @@ static void on_released(void *arg, int fd, uint32_t events)
 	g->lifeline_watch = NULL;
 	(void)close(fd);
 	g->lifeline = -1;
-	g->phase = THREAD_GOES;
+	g->phase = THREAD_NORMAL;
 	a->family->held--;
-	mappings_note_advice(a); /* what the child did to them, its own agent saw */
+	mappings_note_advice(a); /* Only the child's agent has seen what the child did to the mappings. */
 	agent_fault_again(a);
 	if (wire_fork_released_encode(&m, link_out(a->link)) < 0)
 		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);
-	a->births = true;
+	a->clone_due = true;
 	agent_note_stop(g);
 }
 
-/* A child that has run cannot be taken back, and the host may have no pid free just now. */
+/* A child that has run cannot be undone, and the host may have no free pid at the moment. */
 static int fork_patiently(struct tracee *child, struct handover *h, struct err *e)
 {
 	uint64_t until = 0;
 	int r;
 
-	while ((r = handover_fork(child, h, e)) == -EAGAIN && agent_bear_shortage(&until))
+	while ((r = handover_fork(child, h, e)) == -EAGAIN && agent_wait_for_memory(&until))
 		;
 	return r;
 }
 
-/* The child gets an agent of its own. g: its maker, which waits for it if they share their memory. y: or NULL. Returns
- * in the old one only. */
+/* Forks an agent for the child. `g` is its maker, which waits for it if they share their memory. `y` is null unless the
+ * child is young. Returns only in the old agent. */
 static int give_agent(struct agent *a, struct guest_thread *g, const struct guest_fork *f, struct tracee *child,
 		      const struct regs *regs, struct guest_young *y)
 {
@@ -498,17 +376,17 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 		a->family->lifeline = take_fd(&held);
 		if (y)
 			preexec_inherit(a, y);
-		become_child_agent(a, f, child, regs, h.daemon);
+		start_child_agent(a->handover, f, child, regs, h.daemon);
 	}
 	family_hand_on(a, f->slot, h.helper);
-	handover_introduce(&h, orders_connection(a), child->pid, f->link_id);
+	handover_introduce(&h, daemon_socket(a), child->pid, f->link_id);
 	if (heard >= 0) {
 		g->lifeline_watch = loop_add_fd(a->loop, heard, EPOLLIN, on_released, g);
 		if (!g->lifeline_watch)
 			return -ENOMEM;
 		g->lifeline = take_fd(&heard);
-		a->family->held += g->phase != THREAD_LENDS;
-		g->phase = THREAD_LENDS;
+		a->family->held += g->phase != THREAD_IN_VFORK;
+		g->phase = THREAD_IN_VFORK;
 		g->child = f->pid;
 	}
 	return 0;
@@ -537,7 +415,7 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 	struct tracee child;
 	int r;
 
-	if (f->gone) { /* as if it had been killed before its first instruction */
+	if (f->gone) { /* The child seems to have been killed before its first instruction. */
 		tell_maker(a, f);
 		family_give_back(a, f->slot);
 		return 0;
@@ -568,15 +446,16 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 	return r;
 }
 
-/* May it go on from within its call, with no further stop? */
+/* Returns true if the thread may resume from inside its call, without a further stop. */
 static bool nothing_waits(const struct guest_thread *g)
 {
 	const struct agent *a = g->a;
 
-	return g->phase == THREAD_GOES && !a->freeze && !a->home_asked && !a->b.head.stopped && !signals_wait(g);
+	return g->phase == THREAD_NORMAL && !a->freeze && !a->home_asked && !a->b.head.stopped && !signals_wait(g);
 }
 
-/* The guest returns from its call; or, after an error, makes it anew at home. 1: it runs. asked: it was to stop. */
+/* Makes the guest return from its call, or restart it at home after an error. `asked` says that the thread was to stop.
+ * Returns 1 if the thread runs. */
 static int return_from_fork(struct guest_thread *g, struct regs *regs, int64_t result, bool asked)
 {
 	bool runs = g->t.stop == TRACEE_CLONE && result > 0 && !asked && nothing_waits(g);

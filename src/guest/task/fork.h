@@ -1,38 +1,34 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The guest makes a process. */
+/* The guest creates a process. */
 #ifndef GODWIT_GUEST_FORK_H
 #define GODWIT_GUEST_FORK_H
 
-#include "guest/core/agent.h"
+#include <setjmp.h>
 
-struct guest_young;
+#include "guest/core/young.h"
 
-/* A process that a thread is about to make. */
-struct guest_fork {
-	bool active;
-	uint64_t flags, stack, parent_tid, child_tid, tls, pidfd_at; /* clone(2) */
-	unsigned signal; /* at its end, at home */
-	int slot; /* of its agent; given back if there will be none */
-	uint64_t actions; /* actions_mark() when home was asked */
-	pid_t pid;
-	int pidfd; /* as home has told it */
-	bool young; /* at first it has none: preexec.c */
-	bool gone; /* and it has ended at home before it was made here */
-	uint64_t mask; /* its blocked signals, then */
-	uint64_t mig, link_id;
-	uint8_t psk[64];
-	size_t psk_len;
+/* The agent of a child is a fork of its maker's agent. The new process fills in this struct and jumps to `start` in
+ * main.c. Otherwise each generation of agents would run on top of the stack frames of all earlier ones. */
+struct fork_handover {
+	jmp_buf start;
+	struct guest_fork fork;
+	struct tracee child;
+	struct regs regs; /* The child starts with these registers. */
+	int daemon; /* The new agent owns this connection to godwitd. */
 };
 
-/* fork(), vfork() and their like. 1: home was asked; 0: the process has to make it at home. */
+/* Serves fork(), vfork() and their like. Returns CALL_PASSES if the process has to make the call at home. */
 int fork_begin(struct guest_thread *g, const struct seccomp_notif *req);
-void fork_not_made(struct guest_thread *g); /* home has not made it */
-int fork_told(struct agent *a, const uint8_t *body, size_t n); /* FORKED */
-/* Home has made the process: now the guest does the same. g may be gone afterwards. */
+/* Releases the child's slot, as home has not created the child. */
+void fork_not_made(struct guest_thread *g);
+/* These functions handle FORKED and YOUNG. */
+int fork_told(struct agent *a, const uint8_t *body, size_t n);
+int fork_young(struct agent *a, const uint8_t *body, size_t n);
+/* Home has created the process, and this makes the guest do the same. `g` may be gone afterwards. */
 int fork_made(struct guest_thread *g, pid_t pid);
-void fork_cancel(struct agent *a, int64_t pid); /* a young one has ended at home, whose birth here may still be due */
-int fork_young(struct agent *a, const uint8_t *body, size_t n); /* YOUNG */
-/* The young process stands: it gets an agent of its own. Returns in the old one only. -errno */
+/* Notes that a young process has ended at home, which may not have been created here yet. */
+void fork_cancel(struct agent *a, int64_t pid);
+/* Forks an agent for the stopped young process. Returns 0 or -errno, and only in the old agent. */
 int fork_give_agent(struct guest_young *y, const struct regs *regs);
 
 #endif

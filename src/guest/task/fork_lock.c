@@ -6,9 +6,7 @@
  * the child is young, as its pages come from there. Must not: let a call of one kind wait for later ones of the other.
  */
 #include "fork_lock.h"
-#include "guest/core/forward.h"
 #include "guest/core/threads.h"
-#include "guest/dispatch.h"
 #include "preexec.h"
 
 #include <sys/mman.h>
@@ -32,7 +30,7 @@ static bool covers(const struct seccomp_notif *req, const struct agent_call *oth
 /* The kernel counts the ids of notifications up: seccomp_next_notify_id() in kernel/seccomp.c. */
 static bool goes_first(const struct guest_thread *other, const struct seccomp_notif *req)
 {
-	if (other->call.phase == CALL_PUT_OFF)
+	if (other->call.phase == CALL_DEFERRED)
 		return is_mapping(&other->held) != is_mapping(req) && (int64_t)(other->held.id - req->id) < 0;
 	if (is_mapping(req))
 		return other->fork.active || covers(req, &other->call);
@@ -46,20 +44,8 @@ int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req)
 	for (size_t i = 0; !waits && i < g->a->threads_n; i++)
 		waits = goes_first(g->a->threads[i], req);
 	if (waits > 0) {
-		g->call.phase = CALL_PUT_OFF;
+		g->call.phase = CALL_DEFERRED;
 		g->held = *req;
 	}
 	return waits;
-}
-
-void fork_lock_go_on(struct agent *a)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
-
-		if (g->call.phase != CALL_PUT_OFF)
-			continue;
-		agent_take_held(g);
-		a->births |= g->call.phase != CALL_PUT_OFF; /* an earlier one in the list may have waited for it */
-	}
 }

@@ -7,6 +7,5 @@
 
 /* Before the mmap() of a file, or a call that makes a process, goes home. 1: it is put off; 0: it may go. -errno */
 int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-void fork_lock_go_on(struct agent *a); /* calls that were put off are made, if they may be */
 
 #endif

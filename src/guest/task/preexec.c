@@ -1,36 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A process that the guest has made here is young at first: its maker's agent and shepherd look after it, over their
- * link. Most execute a program or end within a millisecond.
+ * A process that the guest has forked here is young at first: its maker's agent and shepherd serve it, over their link.
+ * Most such processes execute a program or exit within a millisecond.
  *
- * Promise: a young process does what it would do with an agent of its own; what only that can do for it waits until it
- * has one. Must not: keep it from signals for longer than YOUNG_LOOKS * YOUNG_NS and what the helpers take to begin,
- * which includes the wait for a daemon that restarts.
+ * Promise: a young process behaves as it would with an agent of its own. Whatever needs such an agent waits until there
+ * is one. Must not: delay its signals for longer than YOUNG_PERIODS * YOUNG_NS plus the time that the helpers take to
+ * start, which includes the wait for a restarting daemon.
  *
- * One that was made by fork() has a memory of its own. Pages of files that its maker had not touched come from where
- * the maker has them at home; before that changes there, it gets its own agent.
+ * A child of fork() has its own address space. File pages that its maker had not touched come from the maker's mappings
+ * at home. Before those change, the child gets its own agent.
  *
- *   LIVES --> it makes a call that is in the table as early --> CALL, REPLY
+ *   LIVES --> a call that the table marks as early --> CALL, REPLY
  *         --> execve(), exit() --> ENDS
- *         --> any other call, a fault, or time --> GROWS --> GROWN --> STANDS --> fork_give_agent()
+ *         --> any other call, a fault, or time --> GROWS --> GROWN --> STOPPED --> fork_give_agent()
  */
 #include "preexec.h"
 #include "abilities.h"
-#include "guest/core/answer.h"
-#include "guest/dispatch.h"
+#include "guest/answer/answer.h"
 #include "preexec_calls.h"
-#include "guest/signal/actions.h"
-#include "guest/core/forward.h"
+#include "guest/core/sigactions.h"
 #include "guest/time/clock.h"
 #include "guest/memory/file_pages.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
-#include "guest/orders.h"
 #include "guest/core/threads.h"
-#include "family.h"
+#include "guest/core/family.h"
 #include "stops.h"
-#include "guest/core/registers.h"
-#include "guest/time/cputime.h"
+#include "guest/forward/registers.h"
+#include "guest/core/daemon.h"
+#include "fork.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -46,25 +43,7 @@
 #include "image/pages.h"
 
 #define YOUNG_NS (50 * NSEC_PER_MSEC)
-#define YOUNG_LOOKS 10 /* as long as it makes calls */
-
-struct guest_young *preexec_find(struct agent *a, pid_t pid)
-{
-	struct guest_young *y = a->young;
-
-	while (y && preexec_thread(y)->t.pid != pid)
-		y = y->next;
-	return y;
-}
-
-static struct guest_young *find_at_home(struct agent *a, int64_t pid)
-{
-	struct guest_young *y = a->young;
-
-	while (y && y->fork.pid != pid)
-		y = y->next;
-	return y;
-}
+#define YOUNG_PERIODS 10 /* A process stays young for up to this many periods, as long as it makes calls. */
 
 static bool has_memory(const struct guest_young *y)
 {
@@ -120,7 +99,7 @@ void preexec_show_windows(struct agent *a)
 	a->family->windows = 0;
 }
 
-/* It has ended, or has another agent: who has lent it memory goes on. */
+/* Drops a process that has ended or has another agent. The thread that has lent it memory continues. */
 static void forget_young(struct guest_young *y)
 {
 	struct agent *a = y->a->maker;
@@ -133,18 +112,18 @@ static void forget_young(struct guest_young *y)
 	loop_remove(y->timer);
 	free_young(y);
 	preexec_show_windows(a);
-	a->births = true; /* for those whose calls were put off */
+	a->clone_due = true; /* Deferred calls may be next. */
 	if (!lender)
 		return;
-	lender->phase = THREAD_GOES;
+	lender->phase = THREAD_NORMAL;
 	a->family->held--;
 	agent_note_stop(lender);
 }
 
-/* Nothing of it is left here when its maker goes on. */
+/* The process is completely gone from this host before its maker continues. */
 static int reap_young(struct guest_young *y, bool kills)
 {
-	struct guest_thread *g = preexec_thread(y);
+	struct guest_thread *g = young_thread(y);
 	struct agent *a = y->a->maker;
 	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 	int r = 0;
@@ -165,7 +144,7 @@ static int say_fork_end(struct agent *a, int64_t pid, int error)
 	return r < 0 ? r : agent_send(a);
 }
 
-/* It ends here, and home does not know that yet. */
+/* Ends the process here, and tells home, which does not know that yet. */
 static int lose_young(struct guest_young *y)
 {
 	struct wire_young_gone m = {.pid = y->fork.pid};
@@ -174,15 +153,14 @@ static int lose_young(struct guest_young *y)
 
 	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
 		r = wire_young_gone_encode(&m, link_out(a->link)) < 0 ? -ENOMEM : agent_send(a);
-	else if (y->phase != YOUNG_ENDS) /* it has its shepherd, which waits for a word */
+	else if (y->phase != YOUNG_ENDS) /* The process has its own shepherd, which waits for FORK_END. */
 		r = say_fork_end(a, m.pid, -ESRCH);
-	return r < 0 ? r : reap_young(y, preexec_thread(y)->t.stop != TRACEE_ENDED);
+	return r < 0 ? r : reap_young(y, young_thread(y)->t.stop != TRACEE_ENDED);
 }
 
-/* Any step may fail for one that has just been killed here, as for lack of memory. Its maker need not end with it. */
-static int spare_maker(struct agent *a, int64_t pid, int r)
+int preexec_spare_maker(struct agent *a, int64_t pid, int r)
 {
-	struct guest_young *y = r < 0 && r != -EPROTO ? find_at_home(a, pid) : NULL;
+	struct guest_young *y = r < 0 && r != -EPROTO ? young_of_home_pid(a, pid) : NULL;
 
 	if (y && r != -ESRCH)
 		log_warn("process %d cannot be looked after, and is ended: %s", y->fork.pid, strerror(-r));
@@ -197,45 +175,16 @@ static void fail_agent(struct agent *a, int r)
 	agent_end(a, 1, "a process that the guest has made cannot be looked after: %s", strerror(-r));
 }
 
-static int ask_to_grow(struct guest_young *y)
-{
-	struct wire_signal_action owed[_NSIG];
-	struct wire_young_grows m = {.pid = y->fork.pid, .actions = {.items = owed}};
-	int r;
-
-	if (y->phase != YOUNG_LIVES)
-		return 0;
-	y->phase = YOUNG_GROWS;
-	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
-		const struct sigframe_action *x = action_of(y->a, sig);
-
-		if (y->owed >> (sig - 1) & 1)
-			owed[m.actions.count++] = (struct wire_signal_action){sig, x->handler, x->flags, x->restorer,
-									      x->mask};
-	}
-	r = preexec_settle_mask(y);
-	if (r == 0)
-		r = wire_young_grows_encode(&m, link_out(y->a->link));
-	return r < 0 ? r : agent_send(y->a->maker);
-}
-
-int preexec_needs_agent(struct agent *a)
-{
-	struct guest_young *y = find_at_home(a->maker, a->home_pid);
-
-	return y ? ask_to_grow(y) : 0;
-}
-
 int preexec_make_way(struct agent *a)
 {
 	int r = 0;
 
 	for (struct guest_young *y = a->young; r == 0 && y; y = y->next)
-		r = has_memory(y) ? ask_to_grow(y) : 0;
+		r = has_memory(y) ? young_request_agent(y) : 0;
 	return r < 0 ? r : any_has_memory(a);
 }
 
-/* On a busy machine it may take its time to come to its program. */
+/* On a busy machine, a process may need longer to reach its execve(). */
 static void on_age(void *arg)
 {
 	struct guest_young *y = arg;
@@ -243,10 +192,10 @@ static void on_age(void *arg)
 	int r;
 
 	y->timer = NULL;
-	if (y->calls != y->calls_seen && ++y->looks < YOUNG_LOOKS)
+	if (y->calls != y->calls_seen && ++y->periods < YOUNG_PERIODS)
 		y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	y->calls_seen = y->calls;
-	r = y->timer ? 0 : ask_to_grow(y);
+	r = y->timer ? 0 : young_request_agent(y);
 	if (r < 0)
 		fail_agent(y->a->maker, r);
 }
@@ -257,8 +206,8 @@ int preexec_wanted(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_young *y;
 	int r = wire_young_wanted_decode(&m, body, n);
 
-	y = r == 0 ? find_at_home(a, m.pid) : NULL;
-	return y ? ask_to_grow(y) : r;
+	y = r == 0 ? young_of_home_pid(a, m.pid) : NULL;
+	return y ? young_request_agent(y) : r;
 }
 
 static void on_daemon_time(void *arg)
@@ -266,7 +215,7 @@ static void on_daemon_time(void *arg)
 	struct guest_young *y = arg;
 
 	y->timer = NULL;
-	y->phase = YOUNG_STANDS;
+	y->phase = YOUNG_STOPPED;
 }
 
 static bool waits_for_daemon(struct guest_young *y)
@@ -276,7 +225,7 @@ static bool waits_for_daemon(struct guest_young *y)
 
 	if (!y->daemon_ns)
 		y->daemon_ns = now + HANDOVER_DAEMON_NS;
-	if (handover_may_introduce(orders_connection(a)) || now >= y->daemon_ns)
+	if (handover_may_introduce(daemon_socket(a)) || now >= y->daemon_ns)
 		return false;
 	loop_remove(y->timer);
 	y->timer = loop_add_timer(a->loop, now + HANDOVER_LOOK_NS, on_daemon_time, y);
@@ -289,7 +238,7 @@ int preexec_hand_on(struct guest_young *y)
 {
 	int64_t pid = y->fork.pid;
 	struct agent *a = y->a->maker;
-	struct guest_thread *g = preexec_thread(y);
+	struct guest_thread *g = young_thread(y);
 	struct regs regs;
 	int64_t code;
 	int r;
@@ -305,24 +254,25 @@ int preexec_hand_on(struct guest_young *y)
 		family_give_back(a, y->fork.slot);
 	}
 	if (r == 0)
-		y->lender = NULL; /* waits for the new agent now */
+		y->lender = NULL; /* The lender now waits for the new agent. */
 	forget_young(y);
 	return say_fork_end(a, pid, r);
 }
 
 static int come_to_stop(struct guest_young *y)
 {
-	struct guest_thread *g = preexec_thread(y);
+	struct guest_thread *g = young_thread(y);
 	uint64_t id = g->call.phase == CALL_AT_HOME ? g->call.id : y->held;
 	bool in_call = g->call.phase == CALL_AT_HOME || y->held;
 	int r;
 
-	if (g->t.stop == TRACEE_RUNNING && !in_call) /* preexec_stops() sees it, or its next call comes first */
+	/* preexec_stops() sees the stop, unless the next call comes first. */
+	if (g->t.stop == TRACEE_RUNNING && !in_call)
 		return tracee_interrupt(&g->t);
 	r = g->t.stop == TRACEE_RUNNING ? agent_take_out(g, id) : 0;
 	g->call.phase = CALL_NONE;
 	y->held = 0;
-	y->phase = YOUNG_STANDS;
+	y->phase = YOUNG_STOPPED;
 	return r;
 }
 
@@ -334,8 +284,8 @@ int preexec_grown(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	y = find_at_home(a, m.pid);
-	if (!y) /* it has just been killed here */
+	y = young_of_home_pid(a, m.pid);
+	if (!y) /* The process has just been killed here. */
 		return say_fork_end(a, m.pid, -ESRCH);
 	if (y->phase != YOUNG_GROWS || m.psk.len > sizeof(y->fork.psk))
 		return -EPROTO;
@@ -344,7 +294,7 @@ int preexec_grown(struct agent *a, const uint8_t *body, size_t n)
 	y->fork.link_id = m.link_id;
 	y->fork.psk_len = m.psk.len;
 	memcpy(y->fork.psk, m.psk.data, m.psk.len);
-	return spare_maker(a, m.pid, come_to_stop(y));
+	return preexec_spare_maker(a, m.pid, come_to_stop(y));
 }
 
 void preexec_inherit(struct agent *a, struct guest_young *y)
@@ -373,14 +323,14 @@ int preexec_gone(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	fork_cancel(a, m.pid);
-	y = find_at_home(a, m.pid);
+	y = young_of_home_pid(a, m.pid);
 	if (!y)
 		return 0;
-	c = &preexec_thread(y)->call;
+	c = &young_thread(y)->call;
 	if (y->lender || c->phase != CALL_AT_HOME || sysc_row(c->nr)->cls != SYSC_EXIT)
 		return reap_young(y, true);
-	y->phase = YOUNG_ENDS; /* nobody waits for that: preexec_stops() */
-	c->phase = CALL_NONE; /* if it was killed at home first, no REPLY is awaited any more */
+	y->phase = YOUNG_ENDS; /* The agent does not wait for the exit: preexec_stops() sees it. */
+	c->phase = CALL_NONE; /* If the process was killed at home first, no REPLY is expected any more. */
 	return answer_error(answer_by_kernel(y->a, c->id));
 }
 
@@ -388,22 +338,22 @@ static int handle_stop(struct guest_young *y)
 {
 	int r;
 
-	if (preexec_thread(y)->t.stop == TRACEE_ENDED)
+	if (young_thread(y)->t.stop == TRACEE_ENDED)
 		return lose_young(y);
-	r = agent_answer_again(preexec_thread(y));
-	if (r < 0 || preexec_thread(y)->t.stop == TRACEE_ENDED)
+	r = agent_answer_again(young_thread(y));
+	if (r < 0 || young_thread(y)->t.stop == TRACEE_ENDED)
 		return r < 0 ? r : -ESRCH;
-	/* It has only stopped for its answer, or just as an instruction failed. That signal would end it while it
-	 * passes to another tracer. */
-	if (preexec_thread(y)->t.stop == TRACEE_EVENT &&
-	    (y->phase == YOUNG_LIVES || tracee_fault_waits(&preexec_thread(y)->t)))
-		return tracee_resume(&preexec_thread(y)->t, TRACEE_CONT, 0);
-	r = agent_rewind_trapped(preexec_thread(y));
+	/* The process has stopped only for its answer, or just as an instruction faulted. That fault's signal would
+	 * kill it while it passes to another tracer. */
+	if (young_thread(y)->t.stop == TRACEE_EVENT &&
+	    (y->phase == YOUNG_LIVES || tracee_fault_waits(&young_thread(y)->t)))
+		return tracee_resume(&young_thread(y)->t, TRACEE_CONT, 0);
+	r = agent_rewind_trapped(young_thread(y));
 	if (r < 0)
 		return r;
 	if (y->phase == YOUNG_GROWN)
-		y->phase = YOUNG_STANDS;
-	return ask_to_grow(y); /* for a fault, which its own agent will see again */
+		y->phase = YOUNG_STOPPED;
+	return young_request_agent(y); /* The process has faulted, and its own agent will see the fault again. */
 }
 
 void preexec_stops(struct agent *a)
@@ -415,7 +365,7 @@ void preexec_stops(struct agent *a)
 		pid_t pid = y->fork.pid;
 
 		next = y->next;
-		r = tracee_poll(&preexec_thread(y)->t) > 0 ? spare_maker(a, pid, handle_stop(y)) : 0;
+		r = tracee_poll(&young_thread(y)->t) > 0 ? preexec_spare_maker(a, pid, handle_stop(y)) : 0;
 		if (r < 0)
 			fail_agent(a, r);
 	}
@@ -425,20 +375,20 @@ void preexec_stops(struct agent *a)
 
 static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	struct guest_thread *g = preexec_thread(y);
+	struct guest_thread *g = young_thread(y);
 	int r;
 
 	y->calls++;
-	if (y->phase == YOUNG_GROWN) { /* it was told to stop */
+	if (y->phase == YOUNG_GROWN) { /* The process has been asked to stop. */
 		r = agent_take_out(g, req->id);
-		y->phase = YOUNG_STANDS;
+		y->phase = YOUNG_STOPPED;
 		return r;
 	}
-	r = y->phase == YOUNG_GROWS || agent_is_compat(req) ? 0 : preexec_serve(y, req);
+	r = y->phase == YOUNG_GROWS || call_is_compat(req) ? 0 : preexec_serve(y, req);
 	if (r != 0)
 		return r < 0 ? r : 0;
 	y->held = req->id;
-	return ask_to_grow(y);
+	return young_request_agent(y);
 }
 
 void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req)
@@ -446,38 +396,32 @@ void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req)
 	struct agent *a = y->a->maker;
 	int r;
 
-	answer_expect(preexec_thread(y), req, abilities_may_lose_answers());
-	r = spare_maker(a, y->fork.pid, dispatch_call(y, req));
+	answer_expect(young_thread(y), req, abilities_may_lose_answers());
+	r = preexec_spare_maker(a, y->fork.pid, dispatch_call(y, req));
 	if (r < 0)
 		fail_agent(a, r);
 }
 
-static int take_reply(struct guest_young *y, const struct wire_reply *m)
+int preexec_reply(struct agent *a, struct wire_reply *m, struct guest_thread **ret)
 {
-	const struct agent_call *c = &preexec_thread(y)->call;
-	struct wire_reply its = *m;
+	struct guest_young *y = young_of_home_pid(a, m->tid);
+	const struct agent_call *c = y ? &young_thread(y)->call : nullptr;
 
+	if (!c || c->phase != CALL_AT_HOME || m->seq != c->seq)
+		return 0; /* No process waits for this reply any more. */
+	if (m->ret == 0 && sysc_begins_program(c->nr, c->args)) {
+		y->phase = YOUNG_ENDS; /* The new program runs at home. */
+		return reap_young(y, true);
+	}
 	if (c->is == SYSC_IS_SIGACTION && m->ret == 0)
 		action_learn(y->a->maker, c->args[0], y->action_change, m->segments);
 	if (c->is == SYSC_IS_SIGACTION && y->asks_more)
-		its.segments.len = 0;
-	return agent_replied(preexec_thread(y), &its);
+		m->segments.len = 0;
+	*ret = young_thread(y);
+	return 0;
 }
 
-int preexec_reply(struct agent *a, const struct wire_reply *m)
-{
-	struct guest_young *y = find_at_home(a, m->tid);
-	struct guest_thread *g = y ? preexec_thread(y) : NULL;
-
-	if (!g || g->call.phase != CALL_AT_HOME || m->seq != g->call.seq)
-		return 0; /* to what nobody waits for */
-	if (m->ret != 0 || !sysc_begins_program(g->call.nr, g->call.args))
-		return spare_maker(a, m->tid, take_reply(y, m));
-	y->phase = YOUNG_ENDS; /* the program runs at home */
-	return reap_young(y, true);
-}
-
-/* ---- its birth -------------------------------------------------------------------------------------------------- */
+/* ---- its start -------------------------------------------------------------------------------------------------- */
 
 static int copy_maps(struct image_maps *to, const struct image_maps *from)
 {
@@ -503,9 +447,9 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	c->threads = NULL;
 	c->threads_n = 0;
 	c->home_pid = f->pid;
-	c->birth = NULL;
+	c->cloning = NULL;
 	c->freeze = 0;
-	c->stops = c->births = c->home_asked = false;
+	c->stops = c->clone_due = c->home_asked = false;
 	c->poisoned = NULL;
 	c->poisoned_n = 0;
 	maps_init(&c->b.target);
@@ -554,10 +498,10 @@ int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const stru
 	y->fork = *f;
 	y->mask = f->mask;
 	y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
-	family_adopt(a, f->slot, child->pid); /* any agent of the family may take its first call */
-	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&preexec_thread(y)->t, regs) : -ENOMEM;
+	family_adopt(a, f->slot, child->pid); /* Any agent of the family may receive the child's first call. */
+	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&young_thread(y)->t, regs) : -ENOMEM;
 	if (r == 0)
-		r = tracee_resume(&preexec_thread(y)->t, TRACEE_CONT, 0);
+		r = tracee_resume(&young_thread(y)->t, TRACEE_CONT, 0);
 	if (r < 0) {
 		loop_remove(y->timer);
 		free_young(y);
@@ -567,7 +511,7 @@ int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const stru
 	a->young = y;
 	if (f->flags & CLONE_VFORK) {
 		y->lender = g;
-		g->phase = THREAD_LENDS;
+		g->phase = THREAD_IN_VFORK;
 		g->child = f->pid;
 		a->family->held++;
 	}

@@ -1,72 +1,36 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* A process that the guest has made here, before it has an agent of its own. */
+/* The life of a young process (core/young.h), from its fork until it ends or gets an agent of its own. */
 #ifndef GODWIT_GUEST_PREEXEC_H
 #define GODWIT_GUEST_PREEXEC_H
 
-#include "fork.h"
+#include "guest/core/young.h"
 
-enum young_phase {
-	YOUNG_LIVES,
-	YOUNG_GROWS, /* home was told that it needs helpers */
-	YOUNG_GROWN, /* home has done its part */
-	YOUNG_STANDS, /* for its agent to be forked, which is next */
-	YOUNG_WAITS, /* the same, but godwitd is not there to hear of that agent */
-	YOUNG_ENDS, /* home has its end, or its program */
-	YOUNG_PHASE__MAX
-};
-
-struct guest_young {
-	struct guest_young *next;
-	struct agent *a; /* with its one thread; link, loop and listener are its maker's. Owned */
-	struct guest_thread *lender; /* waits until it leaves their memory: vfork(); NULL */
-	struct guest_fork fork;
-	unsigned calls, calls_seen, looks; /* of on_age() */
-	struct loop_watch *timer, *faults; /* faults: of its own memory */
-	uint64_t mask; /* of blocked signals; for now home blocks all */
-	uint64_t owed; /* signals whose actions home does not know yet: bit N-1 */
-	uint64_t action_change; /* during rt_sigaction(2): action_last_change() before the call */
-	bool asks_more; /* we have asked for the old action, and it has not */
-	unsigned writes; /* that it has tried to make */
-	uint64_t held; /* the call that waits until it has an agent; 0: none */
-	uint64_t daemon_ns; /* until when it may be in YOUNG_WAITS; 0: it has not been */
-	enum young_phase phase;
-};
-
-static inline struct guest_thread *preexec_thread(const struct guest_young *y)
-{
-	return y->a->threads[0];
-}
-
-/* The child stands at its birth. regs: with which it begins. */
+/* Starts the child, which is in its first stop, with these registers. */
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
 		  const struct regs *regs) _must_check_;
-struct guest_young *preexec_find(struct agent *a, pid_t pid); /* as we see it */
 void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req);
-int preexec_reply(struct agent *a, const struct wire_reply *m) _must_check_;
-/* The one that stands for its agent; NULL: none. */
-static inline struct guest_young *preexec_standing(const struct agent *a)
-{
-	struct guest_young *y = a->young;
-
-	while (y && y->phase != YOUNG_STANDS)
-		y = y->next;
-	return y;
-}
-int preexec_hand_on(struct guest_young *y) _must_check_; /* forks that, and frees y */
-void preexec_stops(struct agent *a); /* looks for those that have stopped or ended */
-int preexec_wanted(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_WANTED */
-int preexec_grown(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWN */
-int preexec_gone(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
-/* What its guest needs, only an agent of its own can do. */
-int preexec_needs_agent(struct agent *a) _must_check_;
-/* The maker is about to change what home has at an address. Those with a memory of their own, whose pages come from
- * there, are to get their agents. 1: there are such; 0: there is none. */
+/* Takes a REPLY that is for none of the guest's own threads. If a young process's call is to be completed with it,
+ * sets *ret to that process's thread, and may shorten the message. */
+int preexec_reply(struct agent *a, struct wire_reply *m, struct guest_thread **ret) _must_check_;
+/* Any step may fail for a young process that has just been killed here, for example for lack of memory. If `r` is such
+ * an error, this ends the process with that pid at home, so that its maker need not end too. Returns 0 or -errno. */
+int preexec_spare_maker(struct agent *a, int64_t pid, int r) _must_check_;
+/* Forks an agent for a process in YOUNG_STOPPED, and frees `y`. */
+int preexec_hand_on(struct guest_young *y) _must_check_;
+/* Handles the young processes that have stopped or ended. */
+void preexec_stops(struct agent *a);
+/* These functions handle YOUNG_WANTED, YOUNG_GROWN and YOUNG_GONE. */
+int preexec_wanted(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+int preexec_grown(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+int preexec_gone(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+/* The maker is about to change what home has at an address. Young processes with their own address space get pages from
+ * there, so this requests agents for them. Returns 1 if there are any, 0 if not, or -errno. */
 int preexec_make_way(struct agent *a) _must_check_;
-/* A child of fork() has the guest's detours, but not its windows. So nobody looks for them from just before its birth;
- * and again when no young process has a memory of its own. */
+/* A child of fork() inherits the guest's detours, but not its windows. So the windows are hidden from the stub just
+ * before the fork, and shown again when no young process has its own address space. */
 void preexec_hide_windows(struct agent *a);
 void preexec_show_windows(struct agent *a);
-/* In the child's new agent, a copy of its maker's: what it knows better of its guest. */
+/* In the child's new agent, which is a copy of its maker's, takes over the state that the young process had alone. */
 void preexec_inherit(struct agent *a, struct guest_young *y);
 
 #endif

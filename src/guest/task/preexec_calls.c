@@ -10,12 +10,14 @@
  */
 #include "preexec_calls.h"
 #include "abilities.h"
-#include "guest/core/answer.h"
-#include "guest/signal/actions.h"
-#include "guest/core/forward.h"
-#include "guest/time/cputime.h"
+#include "guest/answer/answer.h"
+#include "guest/core/sigactions.h"
+#include "guest/forward/forward.h"
+#include "cputime.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
+#include "guest/core/cpu_share.h"
+#include "guest/signal/actions.h"
 
 #include <errno.h>
 #include <linux/sched.h>
@@ -26,13 +28,6 @@
 
 #define HARDLY_NS (5 * NSEC_PER_MSEC) /* of processor time */
 #define WRITES_MOST 16 /* each is a trip; with an agent of its own it would write ahead */
-
-int preexec_settle_mask(const struct guest_young *y)
-{
-	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
-
-	return wire_young_mask_encode(&m, link_out(y->a->link));
-}
 
 /* 1: is answered. */
 static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
@@ -53,7 +48,7 @@ static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
 
 static int change_action(struct guest_young *y, const struct seccomp_notif *req)
 {
-	int r = action_change(preexec_thread(y), req);
+	int r = action_change(young_thread(y), req);
 
 	if (r == CALL_ANSWERED && action_may_change(req->data.args[0]))
 		y->owed |= 1ULL << (req->data.args[0] - 1);
@@ -73,7 +68,7 @@ static int call_action(struct guest_young *y, const struct seccomp_notif *req)
 	y->action_change = action_last_change(y->a, (unsigned)args[0]);
 	if (!args[2] && !action_is_known(y->a, (unsigned)args[0]))
 		args[2] = args[1];
-	r = action_call(preexec_thread(y), &more);
+	r = action_call(young_thread(y), &more);
 	y->asks_more = r > 0 && args[2] != req->data.args[2];
 	return r;
 }
@@ -97,7 +92,7 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 	buf_clear(&y->a->segments); /* the answer to its last call */
 	r = tell_peak(y);
 	if (r == 0)
-		r = agent_forward(preexec_thread(y), req);
+		r = agent_forward(young_thread(y), req);
 	return r < 0 ? r : 1;
 }
 
@@ -136,11 +131,11 @@ static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 	buf_clear(&y->a->segments);
 	if ((!begins && !is_early(y, nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
 		return 0;
-	r = begins ? preexec_settle_mask(y) : nr == SYS_write ? prepare_write(y) : 0;
+	r = begins ? young_encode_mask(y) : nr == SYS_write ? prepare_write(y) : 0;
 	if (r == 0 && begins)
 		r = tell_peak(y);
 	if (r == 0)
-		r = agent_forward(preexec_thread(y), req);
+		r = agent_forward(young_thread(y), req);
 	return r < 0 ? r : 1;
 }
 

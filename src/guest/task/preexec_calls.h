@@ -7,6 +7,5 @@
 
 /* 1: the call is answered, or on its way home; 0: it needs an agent; -errno. */
 int preexec_serve(struct guest_young *y, const struct seccomp_notif *req) _must_check_;
-int preexec_settle_mask(const struct guest_young *y) _must_check_; /* YOUNG_MASK; goes with what is sent next */
 
 #endif

@@ -5,12 +5,12 @@
  * the call where it can. Must not: fetch a page of the guest from home, which waits for the answer.
  */
 #include "procfs.h"
-#include "guest/time/cputime.h"
+#include "cputime.h"
 #include "guest/stub/footprint.h"
 #include "guest/time/futex_timeout.h"
 #include "guest/core/link.h"
-#include "guest/core/memory.h"
-#include "guest/move/postcopy.h"
+#include "guest/memory/access.h"
+#include "guest/memory/postcopy.h"
 #include "guest/core/threads.h"
 #include "guest/stub/windows.h"
 

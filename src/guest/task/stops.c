@@ -1,31 +1,29 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A thread of the guest has stopped: because it was asked to, for a fault, or because it has ended.
- * Promise: it goes on as soon as nothing holds it; after RESUME as if nothing had been. Must not: let one go on while
- * home waits for the image, or job control has stopped the process.
+ * A thread of the guest has stopped because it was interrupted, has faulted or has ended.
+ * Promise: the thread resumes as soon as nothing holds it, and after RESUME as if nothing had happened.
+ * Must not: resume a thread while home waits for the image, or while job control has stopped the process.
  */
 #include "stops.h"
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 #include "guest/loan/loans.h"
-#include "guest/signal/actions.h"
-#include "guest/core/forward.h"
 #include "guest/signal/cpu_faults.h"
-#include "guest/move/binding.h"
+#include "binding.h"
 #include "cpu_hiding.h"
 #include "guest/signal/signals.h"
 #include "guest/stub/detours.h"
-#include "family.h"
+#include "guest/core/family.h"
 #include "guest/time/futex_realtime.h"
 #include "guest/time/futex_restart.h"
 #include "guest/core/link.h"
 #include "nice.h"
-#include "guest/move/postcopy.h"
-#include "guest/move/precopy.h"
-#include "guest/memory/shared_objects.h"
+#include "guest/mmap/shared_objects.h"
 #include "guest/time/sleeps.h"
-#include "guest/move/start.h"
 #include "guest/core/threads.h"
 #include "preexec.h"
+#include "guest/core/bring_home.h"
+#include "clone.h"
+#include "throttle.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -41,7 +39,7 @@ static bool may_go(const struct guest_thread *g)
 	return g->phase != THREAD_STACKLESS && !thread_is_held(g);
 }
 
-/* It goes on from its registers: the kernel here makes an interrupted call again. */
+/* The thread resumes from its registers, and the host's kernel restarts an interrupted call. */
 static int resume_thread(struct guest_thread *g)
 {
 	int r = futex_restart_resumes(g);
@@ -50,9 +48,9 @@ static int resume_thread(struct guest_thread *g)
 	return r < 0 ? r : tracee_resume(&g->t, TRACEE_CONT, 0);
 }
 
-/* Home could not interrupt a call that the guest waits for. A stop that still comes is passed over, also one that was
- * to last until home: who wants it home will say so again. */
-static int go_on(struct agent *a)
+/* Home could not interrupt a call that the guest waits for. Any stop that still follows is ignored, even one that was
+ * to last until the guest is home. The part that wants the guest home will ask again. */
+int agent_cancel_freeze(struct agent *a)
 {
 	int r = 0;
 
@@ -74,21 +72,6 @@ static int go_on(struct agent *a)
 	return r;
 }
 
-int agent_resume(struct agent *a)
-{
-	int r;
-
-	actions_forget(a); /* a handler may have been about to begin at home */
-	a->postcopy->leaves = false;
-	if (a->state == AGENT_RUNNING && a->freeze)
-		return go_on(a);
-	if (a->state != AGENT_FROZEN)
-		return -EPROTO;
-	r = agent_run(a);
-	postcopy_go_on(a);
-	return r;
-}
-
 [[noreturn]] static void guest_died(struct agent *a, int status);
 static void guest_died(struct agent *a, int status)
 {
@@ -101,24 +84,25 @@ static void guest_died(struct agent *a, int status)
 
 static void thread_ended(struct guest_thread *g)
 {
-	/* A child's shepherd would try for long to reach an agent that has gone. It finds out at GO. */
+	/* A child's shepherd would keep trying to reach an agent that has gone. So the agent stays, and the shepherd
+	 * finds out at GO. */
 	if (g->a->family->born && g->a->state < AGENT_READY)
 		return;
-	if (g->phase != THREAD_LEAVES)
+	if (g->phase != THREAD_EXITING)
 		guest_died(g->a, g->t.status);
 	thread_remove(g);
 }
 
-/* Stopped by itself, for a fault or because it was asked to. */
+/* The thread has stopped by itself, for a fault, or because it was interrupted. */
 static void handle_stop(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 
 	if (thread_is_held(g))
 		return;
-	/* Asked to stop just then: the fault is told first, while the registers are still those of its instruction. Nor
-	 * does one stand that was about to end. */
-	if (g->phase == THREAD_LEAVES || (g->t.stop == TRACEE_EVENT && tracee_fault_waits(&g->t))) {
+	/* If an interrupt coincides with a fault, the fault is reported first, while the registers are still those of
+	 * its instruction. An exiting thread does not stay stopped either. */
+	if (g->phase == THREAD_EXITING || (g->t.stop == TRACEE_EVENT && tracee_fault_waits(&g->t))) {
 		if (tracee_resume(&g->t, TRACEE_CONT, 0) < 0)
 			agent_end(a, 1, "the guest cannot be resumed");
 		return;
@@ -127,18 +111,18 @@ static void handle_stop(struct guest_thread *g)
 		agent_end(a, 1, "the link failed");
 	if (signals_begin(g) < 0)
 		agent_end(a, 1, "guest %d cannot be given a signal", a->home_pid);
-	agent_stands(g);
+	agent_try_resume(g);
 }
 
-/* 1: home's word is awaited. */
+/* Returns 1 if home's decision is awaited. */
 static int ask_about_fault(struct guest_thread *g)
 {
-	int r = g->phase == THREAD_ACCESSES ? 1 : object_fault(g);
+	int r = g->phase == THREAD_REMOTE_ACCESS ? 1 : object_fault(g);
 
 	return r != 0 ? r : cpu_fault_ask(g);
 }
 
-void agent_stands(struct guest_thread *g)
+void agent_try_resume(struct guest_thread *g)
 {
 	struct agent *a = g->a;
 	char text[100];
@@ -152,14 +136,24 @@ void agent_stands(struct guest_thread *g)
 	if (g->t.stop == TRACEE_ENDED) {
 		thread_ended(g);
 	} else if (a->freeze || a->b.head.stopped || asked) {
-		return; /* the image is next; a fault, too, comes after SIGCONT; SIGNAL follows, or FREEZE */
+		return; /* The image is next; or SIGCONT, after which a fault recurs; or home's SIGNAL or FREEZE. */
 	} else if (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP) {
 		(void)snprintf(text, sizeof(text), "signal %d at address %p", g->t.sig, g->t.info.si_addr);
 		if (agent_bring_home(a, g, REASON_GUEST_FAULT, 0, text) < 0)
 			agent_end(a, 1, "the link failed");
-	} else if (!a->home_asked && may_go(g) && !precopy_holds(g) && resume_thread(g) < 0) {
+	} else if (!a->home_asked && may_go(g) && !throttle_holds(g) && resume_thread(g) < 0) {
 		agent_end(a, 1, "the guest cannot be resumed");
 	}
+}
+
+int agent_take_signal(struct agent *a, const uint8_t *body, size_t n)
+{
+	struct guest_thread *ready = nullptr;
+	int r = signal_receive(a, body, n, &ready);
+
+	if (ready)
+		agent_try_resume(ready);
+	return r < 0 ? r : loans_event(a, LOANS_SIGNAL);
 }
 
 /* The kernel has restored the call's registers: syscall_rollback() in kernel/seccomp.c. */
@@ -188,7 +182,7 @@ static int take_trapped_home(struct guest_thread *g)
 	return r > 0 ? agent_bring_home(g->a, g, REASON_CALL_HOME, nr, sysc_name(nr)) : r;
 }
 
-/* g may be gone afterwards. */
+/* `g` may be gone afterwards. */
 static void thread_stopped(struct guest_thread *g)
 {
 	struct agent *a = g->a;
@@ -203,35 +197,20 @@ static void thread_stopped(struct guest_thread *g)
 		agent_end(a, 1, "guest %d cannot be told about the CPU", a->home_pid);
 	if (binding_stopped(g) < 0)
 		agent_end(a, 1, "the saved registers of guest %d cannot be fitted to this CPU", a->home_pid);
-	if (detours_stopped(g) < 0 || loans_event(a, LOANS_STOP) < 0)
+	if (detours_stopped(g, loans_take_back_short) < 0 || loans_event(a, LOANS_STOP) < 0)
 		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
 	switch (g->t.stop) {
 	case TRACEE_ENDED:
 		thread_ended(g);
 		break;
 	case TRACEE_CLONE:
-		if (thread_born(g) < 0)
+		if (thread_cloned(g) < 0)
 			agent_end(a, 1, "guest %d has made a thread that home does not know", a->home_pid);
 		break;
 	default:
 		handle_stop(g);
 		break;
 	}
-}
-
-void agent_interrupt_all(struct agent *a)
-{
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
-
-		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_LEAVES)
-			(void)!tracee_interrupt(&g->t); /* if it has ended, that will be seen */
-	}
-}
-
-void agent_note_stop(struct guest_thread *g)
-{
-	g->stop_due = g->a->stops = true;
 }
 
 void agent_take_stops(struct agent *a)
@@ -244,14 +223,14 @@ void agent_take_stops(struct agent *a)
 		g->stop_due = false;
 		if (g->t.stop != TRACEE_RUNNING)
 			thread_stopped(g);
-		return; /* the list may have changed */
+		return; /* The list may have changed. */
 	}
 	a->stops = false;
 }
 
 void agent_on_stop(struct agent *a)
 {
-	size_t quiet = 0; /* so many threads in a row have nothing new; the list may change meanwhile */
+	size_t quiet = 0; /* This many threads in a row have had no event. The list may change meanwhile. */
 
 	for (size_t i = 0; quiet < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i % a->threads_n];
@@ -263,8 +242,9 @@ void agent_on_stop(struct agent *a)
 			quiet++;
 		}
 	}
-	/* The kernel tells of the main thread's end only after that of a new one, of which we have yet to hear. */
-	if (a->birth && ending_thread(main_tracee(a)->pid))
+	/* The kernel reports the main thread's end only after that of a new thread, which the agent does not know
+	 * yet. */
+	if (a->cloning && ending_thread(main_tracee(a)->pid))
 		guest_died(a, SIGKILL);
 	preexec_stops(a);
 }

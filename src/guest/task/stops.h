@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Threads of the guest stop, and go on. */
+/* The ptrace stops of the guest's threads. */
 #ifndef GODWIT_GUEST_STOPS_H
 #define GODWIT_GUEST_STOPS_H
 
 #include "guest/core/agent.h"
 
-void agent_on_stop(struct agent *a); /* a thread of the guest changed state */
-void agent_stands(struct guest_thread *g); /* what a thread does that stands and has nothing to begin */
-/* For handlers: the thread stands or has ended, as its tracee says. It is looked at when they have returned. */
-void agent_note_stop(struct guest_thread *g);
-void agent_take_stops(struct agent *a); /* does that */
-int agent_resume(struct agent *a) _must_check_; /* RESUME */
-/* Asks each thread to stop, but for those that are about to end. */
-void agent_interrupt_all(struct agent *a);
-/* If the guest's filter has trapped a call, sets the stopped thread back to that instruction. 1, 0 or -errno. */
+/* Handles all threads that have changed their state. */
+void agent_on_stop(struct agent *a);
+/* Resumes a stopped thread that has no handler to start, unless something holds it or it has faulted. */
+void agent_try_resume(struct guest_thread *g);
+/* Handles one of the stops that agent_note_stop() has noted. */
+void agent_take_stops(struct agent *a);
+/* Handles SIGNAL. */
+int agent_take_signal(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+/* Resumes a guest whose freeze home has given up before the image was sent. */
+int agent_cancel_freeze(struct agent *a) _must_check_;
+/* If the guest's filter has trapped a call, rewinds the stopped thread to that instruction. Returns 1, 0 or -errno. */
 int agent_rewind_trapped(struct guest_thread *g) _must_check_;
 
 #endif

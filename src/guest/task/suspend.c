@@ -6,12 +6,10 @@
  * Promise: the other parts notice nothing but the time. Must not: handle any other event meanwhile.
  */
 #include "suspend.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
-#include "family.h"
-#include "guest/core/heartbeat.h"
-#include "stops.h"
+#include "guest/answer/answer.h"
+#include "guest/core/family.h"
 #include "guest/core/threads.h"
+#include "guest/core/link.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -30,18 +28,9 @@
 
 static uint64_t obeyed; /* the last order; 0: the guest was never held */
 
-uint64_t suspend_present_id(const struct agent *a, uint64_t id)
-{
-	for (size_t i = 0; obeyed && i < a->threads_n; i++) {
-		if (a->threads[i]->answer.id == id && a->threads[i]->answer.renewed)
-			return a->threads[i]->answer.renewed;
-	}
-	return id;
-}
-
 static bool waits_for_answer(const struct guest_thread *g)
 {
-	uint64_t id = suspend_present_id(g->a, g->answer.id);
+	uint64_t id = answer_current_id(g->a, g->answer.id);
 
 	return ioctl(g->a->notify, SECCOMP_IOCTL_NOTIF_ID_VALID, &id) == 0;
 }
@@ -55,7 +44,7 @@ static int stop_thread(struct guest_thread *g)
 	if (g->t.stop != TRACEE_RUNNING)
 		return 0;
 	if (!waits_for_answer(g))
-		return g->phase == THREAD_LEAVES ? 0 : tracee_interrupt(&g->t);
+		return g->phase == THREAD_EXITING ? 0 : tracee_interrupt(&g->t);
 	r = agent_take_out(g, g->answer.id);
 	if (r == 0)
 		g->hold = state;
@@ -137,7 +126,7 @@ static uint64_t present_order(const struct agent *a)
 
 static int hold_guest(struct agent *a)
 {
-	uint64_t slept = clock_slept_ns(), until = clock_mono_ns() + MIN(HOLD_NS, heartbeat_patience_ns(a) / 3);
+	uint64_t slept = clock_slept_ns(), until = clock_mono_ns() + MIN(HOLD_NS, agent_link_timeout_ns(a) / 3);
 	uint64_t order;
 	int r = 0;
 

@@ -8,7 +8,5 @@
 /* Obeys a new order, unless the guest has a young child. Returns when the machine has slept, the order is taken back,
  * or its time is over. */
 void suspend_look(struct agent *a);
-/* By which number the kernel knows the call that came as notification `id`. */
-uint64_t suspend_present_id(const struct agent *a, uint64_t id);
 
 #endif

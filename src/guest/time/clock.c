@@ -19,8 +19,8 @@
  * Other traffic that delays home's messages by LEAD_NS makes them crawl, too.
  */
 #include "clock.h"
-#include "guest/core/answer.h"
-#include "guest/core/memory.h"
+#include "guest/answer/answer.h"
+#include "guest/memory/access.h"
 
 #include <errno.h>
 #include <stdatomic.h>

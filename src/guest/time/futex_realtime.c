@@ -13,16 +13,12 @@
  * thread is interrupted, and what it makes again is reckoned anew.
  */
 #include "futex_realtime.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
+#include "guest/answer/answer.h"
 #include "clock.h"
-#include "guest/core/memory.h"
-#include "guest/move/start.h"
+#include "guest/memory/access.h"
 #include "futex_restart.h"
 #include "futex_timeout.h"
 #include "guest/core/threads.h"
-#include "guest/task/stops.h"
-#include "guest/core/registers.h"
 
 #include <errno.h>
 #include <linux/futex.h>

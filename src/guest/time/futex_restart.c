@@ -8,7 +8,7 @@
  * made again, as that point may mean another moment by now. A relative one is turned back if it goes on here.
  */
 #include "futex_restart.h"
-#include "guest/core/registers.h"
+#include "guest/answer/answer.h"
 
 #include <linux/futex.h>
 #include <sys/syscall.h>

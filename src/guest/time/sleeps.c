@@ -3,12 +3,11 @@
  * Threads that look at each other between short sleeps, as the Go runtime does every 20 us. This host's kernel makes
  * such a sleep. A signal does not end it: it is as if the signal had come just before the call.
  * Promise: the sleep lasts as long as was asked for, at least. Must not: let restart_syscall(2) get into an image or a
- * signal's frame; sleep for a guest with one thread, which can only be waiting for news from home (cache/epoch.c).
+ * signal's frame; sleep for a guest with one thread, which can only be waiting for news from home (core/epoch.c).
  */
 #include "sleeps.h"
-#include "guest/core/answer.h"
-#include "guest/core/forward.h"
-#include "guest/core/memory.h"
+#include "guest/answer/answer.h"
+#include "guest/memory/access.h"
 #include "guest/core/threads.h"
 
 #include <sys/syscall.h>

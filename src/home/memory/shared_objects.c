@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Shared objects that stay at home (image/at_home.h). We map the small ones too, and make there each instruction by
- * which the guest uses them (src/guest/memory/shared_objects.c). The deputy waits and wakes for the guest. So it does
+ * which the guest uses them (src/guest/mmap/shared_objects.c). The deputy waits and wakes for the guest. So it does
  * not matter who else has them. A guest that touches any other comes home. Promise: each OBJECT_ACCESS is atomic, and
  * is answered also while the process moves. Must not: touch other memory for a host, or let a process that is stopped
  * change an object.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Drives the rounds in which a guest gives up pages (guest/move/spill.c), and gives them back.
+ * Drives the rounds in which a guest gives up pages (guest/spill/spill.c), and gives them back.
  * Promise: the guest drops a page only when the store has it. If that is full, the process is evicted as any other.
  * Must not: let the process come home where it does not fit.
  */

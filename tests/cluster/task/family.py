@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '../
 import promises
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT = 17, 0x4206, 0x4207
-LOCK_BIRTH = 2  # src/guest/task/family.c
+LOCK_CLONE = 2  # src/guest/core/family.c
 PRELUDE = '''
 import signal, sys, threading, time
 heard = []
@@ -434,7 +434,7 @@ def births_locked(y):
         assert promises.at_pause(y, p) == p.pid and y.move(p.pid, 'h1')[0] == 0, 'it is not moved'
         path, = [fd for fd in glob.glob(f'/proc/{y.helpers(p.pid)[1]}/fd/*') if 'godwit-family' in os.path.realpath(fd)]
         with open(path, 'w') as locks:
-            fcntl.lockf(locks, fcntl.LOCK_EX, 1, LOCK_BIRTH)
+            fcntl.lockf(locks, fcntl.LOCK_EX, 1, LOCK_CLONE)
             p.go(p.pid)
             got = p.finish(y.pump)
         assert got == (0, b'1\n'), got

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "../../../src/base/clock.h"
-#include "guest/core/answer.h"
+#include "guest/answer/answer.h"
 #include "guest/time/clock.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 
 #define NS ((int64_t)NSEC_PER_SEC)
 #define MS ((int64_t)NSEC_PER_MSEC)

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
-#include "guest/cache/epoch.h"
+#include "guest/core/epoch.h"
 
 #define NOW NSEC_PER_SEC
 
@@ -90,7 +90,7 @@ static void news_before_the_reply_end_its_riders(void **state)
 
 	epoch_note(&e, EPOCH_RIDER);
 	s = epoch_stamp(&e, e.effects, NOW);
-	epoch_note(&e, EPOCH_NEWS);
+	epoch_note(&e, EPOCH_MESSAGE);
 	epoch_note(&e, EPOCH_REPLY);
 	assert_false(epoch_is_last(&e, &s));
 }

@@ -5,35 +5,36 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
 
 #include "guest/cache/cache.h"
-#include "guest/cache/epoch.h"
+#include "guest/core/epoch.h"
 #include "guest/dispatch.h"
 #include "guest/loan/loans.h"
 #include "guest/messages.h"
 #include "guest/task/abilities.h"
-#include "guest/signal/actions.h"
+#include "guest/core/sigactions.h"
 #include "guest/move/arrive.h"
-#include "guest/core/forward.h"
+#include "guest/forward/forward.h"
 #include "guest/time/clock.h"
 #include "guest/memory/exclusive_shm.h"
 #include "guest/memory/file_pages.h"
-#include "guest/core/heartbeat.h"
+#include "guest/heartbeat.h"
 #include "guest/task/suspend.h"
-#include "guest/signal/jobctl.h"
+#include "guest/task/jobctl.h"
 #include "guest/signal/signals.h"
 #include "guest/move/leave.h"
 #include "guest/core/link.h"
 #include "guest/move/look_ahead.h"
-#include "guest/memory/map.h"
+#include "guest/mmap/map.h"
 #include "guest/task/nice.h"
-#include "guest/move/postcopy.h"
-#include "guest/move/spill.h"
+#include "guest/memory/postcopy.h"
+#include "guest/spill/spill.h"
 #include "guest/move/precopy.h"
 #include "guest/task/procfs.h"
-#include "guest/memory/shared_objects.h"
+#include "guest/mmap/shared_objects.h"
 #include "guest/core/stats.h"
 #include "guest/orders.h"
 #include "guest/memory/dedup.h"
@@ -41,7 +42,8 @@
 #include "guest/step.h"
 #include "guest/task/stops.h"
 #include "guest/core/threads.h"
-#include "guest/task/fork_lock.h"
+#include "guest/task/clone.h"
+#include "guest/task/fork.h"
 #include "guest/task/preexec.h"
 #include "guest/task/preexec_calls.h"
 
@@ -109,12 +111,11 @@ bool link_pending(const struct link *l)
 		return 0;                                        \
 	}
 HANDLER(agent_page_reply, "page")
-HANDLER(postcopy_reply, "page")
 HANDLER(dedup_told, "twin")
 HANDLER(dedup_soon, "twin")
 HANDLER(agent_clock_coarse, "coarse")
 HANDLER(stats_trace, "trace")
-HANDLER(signal_arrives, "signal")
+HANDLER(agent_take_signal, "signal")
 HANDLER(jobctl_halt, "halt")
 HANDLER(agent_mapped, "mapped")
 HANDLER(fork_told, "forked")
@@ -151,11 +152,6 @@ bool unmapped_is_due(void)
 	return false;
 }
 
-uint64_t heartbeat_prolong(struct agent *unused, uint64_t deadline_ns)
-{
-	return deadline_ns;
-}
-
 int orders_evict(struct agent *unused)
 {
 	return 0;
@@ -175,6 +171,12 @@ HANDLER(postcopy_announce, "later")
 HANDLER(postcopy_give, "give")
 HANDLER(spill_announce, "spilled")
 HANDLER(spill_kept, "kept")
+
+int postcopy_reply(struct agent *a, const uint8_t *body, size_t n, struct postcopy_outcome *ret)
+{
+	did("page");
+	return 0;
+}
 
 int spill_tell(struct agent *a)
 {
@@ -227,7 +229,7 @@ void agent_give_image(struct agent *a)
 	a->state = AGENT_FROZEN;
 }
 
-int threads_next_birth(struct agent *a)
+int threads_next_clone(struct agent *a)
 {
 	(void)a;
 	did("birth");
@@ -245,11 +247,6 @@ bool tracee_any_news(void)
 	return true;
 }
 
-uint64_t heartbeat_deadline(const struct agent *a)
-{
-	return 1;
-}
-
 int loans_go_on(struct agent *a)
 {
 	return 0;
@@ -259,9 +256,9 @@ void loans_end(struct agent *a)
 {
 }
 
-void agent_take_waiting(struct agent *a)
+void dispatch_waiting(struct agent *a)
 {
-	a->loans_news = false;
+	a->loans_due = false;
 	did("files");
 }
 
@@ -319,6 +316,9 @@ bool loop_turn_is_over(const struct loop *l)
 UNUSED(int, arrive_image, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, look_ahead_begin, A, const struct wire_header *h, const uint8_t *body)
 UNUSED(int, precopy_next, A)
+UNUSED(int, dispatch_listen, A)
+UNUSED(bool, spill_handle_shortage, A)
+UNUSED(uint64_t, link_vouched_ns, const struct link *l)
 UNUSED(int, loop_set_events, struct loop_watch *w, uint32_t events)
 UNUSED(struct loop_watch *, loop_add_fd, struct loop *l, int fd, uint32_t events, loop_fd_fn fn, void *arg)
 UNUSED(int, link_flush_wait, struct link *l, uint64_t deadline, struct err *e)
@@ -340,19 +340,24 @@ UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e
 NOTHING(link_set_accept, struct link *l, unsigned from)
 NOTHING(link_offer_compression, struct link *l, const char *run_dir)
 NOTHING(link_forget, struct link *l)
-NOTHING(heartbeat_begin, A)
-NOTHING(fork_lock_go_on, A)
+NOTHING(link_be_patient, struct link *l, uint64_t ns)
+NOTHING(dispatch_deferred, A)
+NOTHING(spill_note_installed, A, uint64_t bytes)
 
 static struct agent *running(void)
 {
 	static struct guest_thread g, *threads[] = {&g};
+	static struct agent_postcopy postcopy;
 	static struct epoch epoch;
 	static struct agent a;
 
 	memset(&now, 0, sizeof(now));
 	buf_release(&a.later);
+	free(a.link_end);
 	a = (struct agent){.state = AGENT_RUNNING, .link = (struct link *)&now, .threads = threads, .threads_n = 1};
 	a.epoch = &epoch;
+	a.postcopy = &postcopy;
+	a.link_end = agent_link_new(&messages_reader);
 	(void)strcpy(a.home, "desk");
 	g = (struct guest_thread){.t.stop = TRACEE_RUNNING};
 	return &a;
@@ -443,7 +448,7 @@ static void births_and_stops_come_before_messages(void **state)
 	struct agent *a = running();
 
 	(void)state;
-	a->births = now.waited = true;
+	a->clone_due = now.waited = true;
 	sends(WIRE_MAPPED);
 	sends(WIRE_VIEW_ASK);
 	assert_string_equal(after_event(a), "mapped birth stops view");
@@ -501,9 +506,9 @@ static void only_a_guest_that_runs_is_given_a_reply(void **state)
 static void the_image_waits_for_threads_that_begin_or_end(void **state)
 {
 	static const enum agent_next next[] = {
-	    [THREAD_GOES] = STEP_IMAGE,      [THREAD_DUE] = STEP_NOTHING,     [THREAD_MAKES] = STEP_NOTHING,
-	    [THREAD_LENDS] = STEP_IMAGE,     [THREAD_STACKLESS] = STEP_IMAGE, [THREAD_LEAVES] = STEP_NOTHING,
-	    [THREAD_ACCESSES] = STEP_NOTHING};
+	    [THREAD_NORMAL] = STEP_IMAGE,         [THREAD_CLONE_QUEUED] = STEP_NOTHING, [THREAD_CLONING] = STEP_NOTHING,
+	    [THREAD_IN_VFORK] = STEP_IMAGE,       [THREAD_STACKLESS] = STEP_IMAGE,      [THREAD_EXITING] = STEP_NOTHING,
+	    [THREAD_REMOTE_ACCESS] = STEP_NOTHING};
 
 	(void)state;
 	static_assert(THREAD_PHASE__MAX == 7, "a new phase needs its row");
@@ -534,7 +539,7 @@ static void a_ping_is_answered_while_a_page_is_waited_for(void **state)
 static void the_image_waits_only_for_calls_that_home_has(void **state)
 {
 	static const enum agent_next next[] = {
-	    [CALL_NONE] = STEP_IMAGE,          [CALL_AT_HOME] = STEP_NOTHING,  [CALL_PUT_OFF] = STEP_IMAGE,
+	    [CALL_NONE] = STEP_IMAGE,          [CALL_AT_HOME] = STEP_NOTHING,  [CALL_DEFERRED] = STEP_IMAGE,
 	    [CALL_NEEDS_CONTENT] = STEP_IMAGE, [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE,
 	    [CALL_AWAITS] = STEP_IMAGE};
 
@@ -569,8 +574,8 @@ static void a_handler_that_returns_needs_a_stop_as_a_signal_does(void **state)
 static void who_stands_is_looked_after_before_the_image(void **state)
 {
 	static const char *const expected[] = {
-	    [YOUNG_LIVES] = "stands image",        [YOUNG_GROWS] = "stands image", [YOUNG_GROWN] = "stands image",
-	    [YOUNG_STANDS] = "agent stands image", [YOUNG_WAITS] = "stands image", [YOUNG_ENDS] = "stands image"};
+	    [YOUNG_LIVES] = "stands image",         [YOUNG_GROWS] = "stands image", [YOUNG_GROWN] = "stands image",
+	    [YOUNG_STOPPED] = "agent stands image", [YOUNG_WAITS] = "stands image", [YOUNG_ENDS] = "stands image"};
 
 	(void)state;
 	static_assert(YOUNG_PHASE__MAX == 6, "a new phase needs its row");

@@ -76,7 +76,7 @@ static int stream(uint64_t bytes, char state, int call_every_ms)
 {
 	guest = (struct proc_stat){.state = state, .processor = OURS};
 	left = 0;
-	affinity_begin(&agent);
+	affinity_start(&agent);
 	for (int ms = 0; ms < 50; ms++, now += MS) {
 		if (ms % call_every_ms == 0)
 			affinity_note_call(&agent, 77);

@@ -17,12 +17,12 @@ uint64_t detours_direct_ip(const struct agent *a)
 	return 0;
 }
 
-int detours_stopped(struct guest_thread *g)
+int detours_stopped(struct guest_thread *g, short_call_fn repeats)
 {
 	return 0;
 }
 
-void detours_hide(struct agent *a, struct regs *regs)
+void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats)
 {
 }
 

@@ -8,11 +8,10 @@
  * host's log reports. After a detour, the copy of the flags in r11 may lack AC, ID, NT and TF.
  */
 #include "guest/stub/detours.h"
-#include "guest/loan/loans.h"
 #include "guest/memory/mappings.h"
-#include "guest/core/memory.h"
+#include "guest/memory/access.h"
 #include "guest/stub/windows.h"
-#include "guest/task/family.h"
+#include "guest/core/family.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -50,7 +49,7 @@ static bool write_stubs(const struct agent *a)
 }
 
 /* False: it is in neither. */
-static bool leave_stubs(struct agent *a, struct regs *regs, struct window *table)
+static bool leave_stubs(struct agent *a, struct regs *regs, struct window *table, short_call_fn repeats)
 {
 	struct direct_saved saved = {0};
 
@@ -58,17 +57,17 @@ static bool leave_stubs(struct agent *a, struct regs *regs, struct window *table
 	if (direct_has_saved(REG_IP(regs), stub_of(a)))
 		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
 	if (direct_has_result(regs, stub_of(a)) &&
-	    loans_take_back_short(a, (unsigned)saved.nr,
-				  (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
-				  REG_RESULT(regs)))
+	    repeats(a, (unsigned)saved.nr,
+		    (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
+		    REG_RESULT(regs)))
 		REG_RESULT(regs) = (uint64_t)-EAGAIN;
 	return direct_leave_stub(regs, stub_of(a), &saved) ||
 	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
-static bool leave_code(struct agent *a, struct regs *regs, struct window *table)
+static bool leave_code(struct agent *a, struct regs *regs, struct window *table, short_call_fn repeats)
 {
-	if (!leave_stubs(a, regs, table) && !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
+	if (!leave_stubs(a, regs, table, repeats) && !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
 		return false;
 	flags_put_back(regs);
 	return true;
@@ -196,7 +195,7 @@ bool detour_returns_to(const struct agent *a, uint64_t ip)
 	return false;
 }
 
-int detours_stopped(struct guest_thread *g)
+int detours_stopped(struct guest_thread *g, short_call_fn repeats)
 {
 	bool failed = g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP;
 	struct regs regs;
@@ -206,7 +205,7 @@ int detours_stopped(struct guest_thread *g)
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)
 		return 0;
-	if (!leave_code(a, &regs, windows_table(a))) {
+	if (!leave_code(a, &regs, windows_table(a), repeats)) {
 		const struct detour *d = detour_at(a, REG_IP(&regs));
 
 		if (!d)
@@ -217,13 +216,13 @@ int detours_stopped(struct guest_thread *g)
 	return tracee_set_regs(&g->t, &regs);
 }
 
-void detours_hide(struct agent *a, struct regs *regs)
+void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats)
 {
 	const struct detour *d;
 
 	if (!a->detours)
 		return;
-	(void)leave_code(a, regs, NULL); /* a young process gets its agent wherever it stands */
+	(void)leave_code(a, regs, NULL, repeats); /* a young process gets its agent wherever it stands */
 	d = detour_at(a, REG_IP(regs));
 	if (d)
 		detour_hide(d, regs);
