@@ -100,6 +100,9 @@ static enum policy_why offer_check(struct policy *p, const struct policy_offer *
 		return POLICY_WHY_NODE_BLOCKED;
 	if (!o->returning && (p->expelling || p->self.state & POLICY_LEAVING))
 		return POLICY_WHY_NODE_LEAVING;
+	/* A job of unknown size may still grow. A guest that could stay away leaves it up to its own size for that. */
+	if (o->returning)
+		room -= MIN(ledger_row(p, NONE)->doubt, (int64_t)o->bytes);
 	*value = room > 0 ? room / (1 << 20) : 0;
 	*threshold = (int64_t)(o->bytes >> 20);
 	if (room < (int64_t)o->bytes)

@@ -139,7 +139,7 @@ struct policy_return {
 	uint64_t bytes;
 	uint64_t group, group_room; /* its memory control group, or 0, and the bytes that are left in it */
 	bool outgrew_group; /* The group's limit is meant to stop the task. */
-	bool is_needed; /* The task cannot go on elsewhere, so it is refused only if a job's end will make room. */
+	bool is_needed; /* The task cannot go on elsewhere, so it is refused only while waiting may help. */
 };
 
 /* The memory control group of a task that is away. */

@@ -90,6 +90,7 @@ struct task {
 	/* Its memory: */
 	uint64_t return_bytes, return_group, return_until_ns; /* a reservation at home */
 	uint64_t awaited_bytes, awaited_until_ns; /* room at home that it waits for, and that no new job may take */
+	uint64_t awaited_since_ns;
 	bool was_crowded_out; /* The task was frozen to relieve its home. */
 	bool is_needed; /* It was thawed because nothing else computed. */
 	bool is_paused, is_to_be_polled, is_to_be_counted;

@@ -13,6 +13,7 @@
 constexpr unsigned LARGE_PERCENT = 5; /* of home's memory; a smaller task relieves nothing */
 constexpr uint64_t KEEPER_PART = 3; /* A keeper of spilled pages grows by this part of its host's room at a time. */
 constexpr uint64_t AWAITED_NS = 3000 * MS; /* A task that waits for room asks more often than this. */
+constexpr uint64_t AWAITED_MOST_NS = 600'000 * MS; /* It waits so long for memory that no job is expected to free. */
 constexpr uint64_t RETURN_NS = 90'000 * MS; /* A reservation for a return lasts so long beside the transfer, */
 constexpr uint64_t SLOWEST_BYTES_PER_MS = 10'000; /* at this speed. */
 
@@ -65,6 +66,17 @@ static int64_t returnable_bytes(const struct policy *p, const struct task *t)
 	return sum;
 }
 
+/* Any other process may end and free its memory. But it may as well be waiting for the task, so that hope is limited.
+ */
+static bool waiting_may_help(const struct policy *p, const struct task *t, int64_t room, uint64_t bytes)
+{
+	const struct job *j = task_job(p, t);
+	bool job_will_make_room = room + returnable_bytes(p, t) >= (int64_t)bytes;
+	bool fits_without_others = bytes + (j ? j->home_bytes : 0) < p->plan.memory.total;
+
+	return job_will_make_room || (fits_without_others && p->now < t->awaited_since_ns + AWAITED_MOST_NS);
+}
+
 static void judge_return(struct policy *p, struct task *t, const struct policy_return *r, struct policy_action *a)
 {
 	uint64_t bytes = bytes_to_return(p, t, r->bytes);
@@ -81,10 +93,13 @@ static void judge_return(struct policy *p, struct task *t, const struct policy_r
 		a->admit.why = POLICY_WHY_GROUP_MEMORY;
 		a->admit.value = room_in_group(p, t, r);
 	}
-	if (r->is_needed &&
-	    (a->admit.why != POLICY_WHY_NODE_MEMORY || a->admit.value + returnable_bytes(p, t) < (int64_t)bytes))
+	if (!t->awaited_bytes)
+		t->awaited_since_ns = p->now;
+	if (r->is_needed && (a->admit.why != POLICY_WHY_NODE_MEMORY || !waiting_may_help(p, t, a->admit.value, bytes)))
 		a->admit.why = POLICY_WHY_NONE;
-	t->awaited_bytes = r->is_needed && a->admit.why != POLICY_WHY_NONE ? bytes : 0;
+	/* A wait that has timed out must not start again before the task has taken its room. */
+	if (a->admit.why != POLICY_WHY_NONE || r->op == POLICY_RETURN_RESERVE || !r->is_needed)
+		t->awaited_bytes = r->is_needed && a->admit.why != POLICY_WHY_NONE ? bytes : 0;
 	t->awaited_until_ns = p->now + AWAITED_NS;
 	a->admit.value = MAX(a->admit.value, 0);
 	a->admit.accept = a->admit.why == POLICY_WHY_NONE;

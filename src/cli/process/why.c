@@ -169,11 +169,12 @@ int verb_why(struct cli *cx)
 	if (!strcmp(out_str(reply, "state"), "guest") && why_ended(cx, pid))
 		(void)printf("A guest of this node has the same number:\n");
 	_cleanup_free_ char *comm = out_safe(out_str(reply, "comm"));
+	bool waits = !strcmp(out_str(reply, "state"), "frozen");
 
-	(void)printf("%lld (%s): home %s, %s on %s (%s)\n", (long long)pid, comm, out_str(reply, "home"),
-		     strcmp(out_str(reply, "state"), "frozen") ? "computes" : "waits", out_str(reply, "node"),
-		     out_str(reply, "state"));
 	reasons = json_object_get(reply, "reasons");
+	json_array_foreach(reasons, i, reason) waits |= !strcmp(out_str(reason, "reason"), "waits-memory");
+	(void)printf("%lld (%s): home %s, %s on %s (%s)\n", (long long)pid, comm, out_str(reply, "home"),
+		     waits ? "waits" : "computes", out_str(reply, "node"), out_str(reply, "state"));
 	if (json_array_size(reasons) == 0 && !strcmp(out_str(reply, "state"), "away"))
 		(void)printf("It moves on when its host is overloaded; \"godwit why %lld\" on %s compares the nodes.\n",
 			     (long long)pid, out_str(reply, "node"));

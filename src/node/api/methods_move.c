@@ -242,6 +242,8 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 		(void)json_array_append_new(reasons, json_refusal(REASON_NODE_UNREACHABLE, text));
 	if (tracked_on_disk(t))
 		(void)json_array_append_new(reasons, json_refusal(explain_frozen(t, text, sizeof(text)), text));
+	if (explain_awaits_home(t, text, sizeof(text)))
+		(void)json_array_append_new(reasons, json_refusal(REASON_WAITS_MEMORY, text));
 	if (t->treat == TREAT_ALONE || t->treat == TREAT_IO)
 		(void)json_array_append_new(reasons,
 					    json_refusal(t->treat == TREAT_IO ? REASON_IO_BOUND : REASON_PINNED, NULL));

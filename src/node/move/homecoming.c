@@ -310,9 +310,11 @@ void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 		tell_shepherd(t, HELPER_ROOM_YES, true);
 		return;
 	}
-	if (m->needed && !has_waited)
-		tty_notice_line(t, "%s (process %d) needs its home, and waits until another job there ends: %s.",
-				t->comm, t->pid, e.text);
+	if (m->needed && !has_waited) {
+		tty_notice_line(t, "%s (process %d) needs its home, and waits for memory there: %s.", t->comm, t->pid,
+				e.text);
+		lifecycle_refused(t, t->node->name, &e);
+	}
 	if (!m->evicted && !(m->needed && has_waited))
 		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
 	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, NULL, NULL, &e));

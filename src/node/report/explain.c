@@ -306,6 +306,15 @@ unsigned explain_frozen(const struct tracked *t, char *buf, size_t cap)
 	return REASON_ON_DISK;
 }
 
+unsigned explain_awaits_home(const struct tracked *t, char *buf, size_t cap)
+{
+	if (!t->homecoming.is_needed || !t->shepherd || !tracked_has_host(t))
+		return REASON_NONE;
+	(void)snprintf(buf, cap, "a call or a signal needs its home, so it waits until %s has %s free", t->node->name,
+		       say_bytes(t->shepherd->rss).s);
+	return REASON_WAITS_MEMORY;
+}
+
 void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 {
 	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
@@ -322,6 +331,8 @@ void explain_tracked(const struct node *n, struct tracked *t, json_t *row)
 		reason = waits;
 	else if (tracked_on_disk(t))
 		reason = explain_frozen(t, sentence, sizeof(sentence));
+	else if (explain_awaits_home(t, sentence, sizeof(sentence)))
+		reason = REASON_WAITS_MEMORY;
 	else if (t->treat == TREAT_ALONE)
 		reason = REASON_PINNED;
 	else

@@ -12,6 +12,8 @@ struct node;
 struct tracked;
 
 /* Add to the row of a process why it is where it is, since when, and what it waits for. */
+/* Returns the reason if the guest waits for memory at home, or else REASON_NONE. */
+unsigned explain_awaits_home(const struct tracked *t, char *buf, size_t cap);
 unsigned explain_frozen(const struct tracked *t, char *buf, size_t cap); /* of one on disk; returns the reason */
 void explain_tracked(const struct node *n, struct tracked *t, json_t *row);
 unsigned explain_stays_for(const struct node *n, const struct tracked *t); /* the reason of one that is at home */

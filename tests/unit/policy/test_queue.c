@@ -333,6 +333,23 @@ static void it_does_not_wait_for_a_job_that_may_be_waiting_for_it(void **state)
 	begin(2);
 	submit((struct policy_job){.pid = 1, .bytes = 6 * GIB}, 6 * GIB);
 	story.job[1].sleeps = true;
+	pass(1);
+	assert_false(may_return_for_a_call(7, 6 * GIB));
+	pass(590);
+	assert_false(may_return_for_a_call(7, 6 * GIB));
+	pass(20);
+	assert_true(may_return_for_a_call(7, 6 * GIB));
+}
+
+/* To a daemon that has just started, a job looks like any other process. */
+static void it_waits_ten_minutes_for_a_process_that_is_no_job(void **state)
+{
+	begin(2);
+	story.foreign_bytes = 6 * GIB;
+	pass(1);
+	assert_true(may_return_for_a_call(6, 11 * GIB));
+	(void)step(0, (struct policy_event){.type = POLICY_EV_RETURN, .ret = {.op = POLICY_RETURN_CANCEL, .pid = 6}});
+	assert_false(may_return_for_a_call(7, 6 * GIB));
 	pass(590);
 	assert_false(may_return_for_a_call(7, 6 * GIB));
 	pass(20);
@@ -382,6 +399,16 @@ static void a_guest_returns_for_speed_only_if_it_fits_when_it_has_grown(void **s
 	assert_false(may_return_for_speed(JOBS, GIB));
 	end(1);
 	assert_true(may_return_for_speed(JOBS, GIB));
+}
+
+static void it_leaves_room_for_a_job_that_is_still_growing(void **state)
+{
+	begin(2);
+	story.foreign_bytes = 4 * GIB;
+	submit((struct policy_job){.pid = 1}, 100 * MIB);
+	assert_false(may_return_for_speed(JOBS, 4 * GIB));
+	pass(40);
+	assert_true(may_return_for_speed(JOBS, 4 * GIB));
 }
 
 static void a_pause_of_an_earlier_daemon_ends_when_home_has_room(void **state)
@@ -526,6 +553,8 @@ int main(void)
 	    cmocka_unit_test(it_does_not_wait_for_a_job_that_may_be_waiting_for_it),
 	    cmocka_unit_test(small_guests_count_together),
 	    cmocka_unit_test(a_guest_returns_for_speed_only_if_it_fits_when_it_has_grown),
+	    cmocka_unit_test(it_leaves_room_for_a_job_that_is_still_growing),
+	    cmocka_unit_test(it_waits_ten_minutes_for_a_process_that_is_no_job),
 	    cmocka_unit_test(a_pause_of_an_earlier_daemon_ends_when_home_has_room),
 	    cmocka_unit_test(a_stopped_job_keeps_nobody_waiting),
 	    cmocka_unit_test(a_job_starts_for_a_host_only_when_that_has_granted_it),
