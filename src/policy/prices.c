@@ -37,6 +37,13 @@ uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, u
 	return n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
 }
 
+/* A home with a quota below one processor serves its guests only for that part of the time. What a host measures of a
+ * guest includes this already. */
+static uint64_t under_quota(const struct policy *p, const struct proc *pr, uint64_t slow)
+{
+	return pr->home_hash ? slow : slow * 1000 / MIN(p->self.cpus_milli, 1000);
+}
+
 /* A guest's calls have been timed on its link to home, and counted by that. */
 uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct hot *host)
 {
@@ -45,7 +52,7 @@ uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct 
 
 	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
 		return 0;
-	v = pr->last.calls * call_price_us(p, pr->home_hash ? NULL : host) / cpu;
+	v = under_quota(p, pr, pr->last.calls * call_price_us(p, pr->home_hash ? NULL : host) / cpu);
 	return v < SLOW_MAX ? v : SLOW_MAX;
 }
 
@@ -62,7 +69,7 @@ uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct h
 	uint64_t computes = slow_there(host, demand_milli) + calls_slow(p, pr, host);
 	uint64_t flows = pr->last.flags & POLICY_PROC_CPU ? 0 : travel_us(p, host, (uint64_t)pr->flow_kib << 10) / 1000;
 
-	return computes > flows ? computes : flows < SLOW_MAX ? flows : SLOW_MAX;
+	return MAX(computes, MIN(under_quota(p, pr, flows), SLOW_MAX));
 }
 
 uint64_t carry_price_us(const struct policy *p, uint64_t bytes)

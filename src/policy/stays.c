@@ -17,6 +17,7 @@ constexpr unsigned RETRY_MOVES =
     4; /* After a failure, an experiment that costs only so many small moves needs no budget. */
 constexpr unsigned HOLD_FACTOR = 100; /* A task never waits longer than so many times its loss for another try. */
 constexpr unsigned BAD_PERIODS = 2; /* in a row, after which a stay is undone */
+constexpr unsigned SLOW_TRIP_FACTOR = 10; /* Calls that cost so many times their price show a fault of home or link. */
 constexpr uint64_t PERIOD_NS = 900 * MS; /* A host reports about once a second. */
 
 static struct totals totals_of(const struct policy *p, const struct task *t)
@@ -86,6 +87,7 @@ static void judge_period(struct policy *p, struct task *t)
 	s->gain_us += s->last_gain_us;
 	s->best_gain_us += useful_us - (int64_t)work_us;
 	s->loss_milli = (uint32_t)MIN(lost_us * 1000 / MAX(cpu_us, 1000), SLOW_MAX);
+	s->has_slow_trips = calls_us && lost_us > SLOW_TRIP_FACTOR * calls_us;
 	s->bad_periods = -s->last_gain_us * 100 > (int64_t)(cpu_us * p->par.min_gain_percent) ? s->bad_periods + 1 : 0;
 	s->stream_bytes = MIN(stream_bytes, s->last_stream_bytes);
 	s->last_stream_bytes = stream_bytes;
@@ -116,6 +118,8 @@ static void charge_job(struct policy *p, struct job *j, const struct stay *s, bo
 {
 	if (s->gain_us < 0 && !has_only_ended_early && !j->first_failure_ns)
 		j->first_failure_ns = p->now;
+	if (s->gain_us < 0 && !has_only_ended_early)
+		j->has_slow_trips = s->has_slow_trips;
 	if (s->gain_us >= 0 || s->since_ns >= j->first_failure_ns)
 		j->balance_us += s->gain_us;
 	else
@@ -189,12 +193,13 @@ int64_t stay_open_us(const struct policy *p, const struct task *t, const struct 
 }
 
 /* A guest comes home when it touches memory that it shares for writing. And a task that has failed may have got past
- * the cause, but its siblings have yet to meet it. */
+ * the cause, but its siblings have yet to meet it. Slow trips are no phase that it could get past. */
 static bool is_likely_to_fail(const struct policy *p, const struct task *t, const struct job *j)
 {
 	const struct program *siblings = program_find(p, t->last.keys[POLICY_KEYS - 1]);
+	bool sibling_has_failed = j->first_failure_ns && siblings && siblings->known.hold_us && !t->has_failed;
 
-	return t->shares_memory || (j->first_failure_ns && siblings && siblings->known.hold_us && !t->has_failed);
+	return t->shares_memory || j->has_slow_trips || sibling_has_failed;
 }
 
 /* A job's first experiment may consist of several moves, which together risk one second of home's processors. */

@@ -160,9 +160,9 @@ struct policy_io io_since(const struct policy_io *before, const struct policy_io
 	return io;
 }
 
-/* The kernel counts reads, but not the names that a process looks up. A task is taken to load modules if it reads much
- * with no input open, or while it grows by what it reads. A slow machine takes longer for a module and for a trip
- * alike. */
+/* The kernel counts reads, but not the names that a process looks up. A task is taken to load modules if its lookups
+ * would take half as long as it computes, and it reads with no input open, or while it grows by what it reads. A slow
+ * machine takes longer for a module and for a trip alike. */
 static bool loads_modules(const struct policy *p, const struct task *t, const struct policy_task *e, uint64_t cpu_us)
 {
 	struct policy_io io = io_since(&t->last.io, &e->io);
@@ -173,7 +173,7 @@ static bool loads_modules(const struct policy *p, const struct task *t, const st
 	uint64_t lookups_us = io.reads * MODULE_TRIPS * p->par.call_us * tolerance;
 	uint64_t standard_us = cpu_us * MIN(p->self.speed, POLICY_SPEED_STANDARD) / POLICY_SPEED_STANDARD;
 
-	return (!has_input || keeps_data) && lookups_us >= standard_us && task_age_us(t) < setup_us(p);
+	return (!has_input || keeps_data) && 2 * lookups_us >= standard_us && task_age_us(t) < setup_us(p);
 }
 
 /* A count covers a quarter of the program's age, so that a pause between two modules does not end the loading.

@@ -40,9 +40,8 @@ static void a_caller_takes_the_short_link(void **state)
 	}
 }
 
-static void a_stream_needs_a_link_that_carries_it(void **state)
+static void check_stream(struct cluster *c)
 {
-	struct cluster *c = cluster_pair();
 	struct policy_event flow = {.type = POLICY_EV_FLOW, .flow.kib = 300 << 10};
 	unsigned streams;
 
@@ -57,6 +56,21 @@ static void a_stream_needs_a_link_that_carries_it(void **state)
 	measure_link(c, "n1", 300, 1100);
 	assert_false(cluster_has_reason(c, streams, POLICY_WHY_NO_GAIN, "n1"));
 	cluster_free(c);
+}
+
+static void a_stream_needs_a_link_that_carries_it(void **state)
+{
+	check_stream(cluster_pair());
+}
+
+static void a_node_under_a_quota_drives_its_link_only_while_it_runs(void **state)
+{
+	struct cluster *c = cluster_new();
+
+	(void)cluster_node(c, 250, 10000);
+	(void)cluster_node(c, 250, 10000);
+	cluster_start(c);
+	check_stream(c);
 }
 
 static void a_large_worker_leaves_with_the_small_ones(void **state)
@@ -132,6 +146,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_caller_takes_the_short_link),
 	    cmocka_unit_test(a_stream_needs_a_link_that_carries_it),
+	    cmocka_unit_test(a_node_under_a_quota_drives_its_link_only_while_it_runs),
 	    cmocka_unit_test(a_large_worker_leaves_with_the_small_ones),
 	    cmocka_unit_test(a_lone_process_leaves_only_for_a_much_better_node),
 	    cmocka_unit_test(what_has_lost_before_stays),
