@@ -281,14 +281,15 @@ static void await_end_of_server()
 int holders_start_survivor(const char *run, struct err *e)
 {
 	long pid = -1;
+	int pidfd = -1;
 
 	locked = mmap(nullptr, sizeof(*locked), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1,
 		      0);
 	if (locked != MAP_FAILED) {
 		locked->server = getpid();
-		pid = syscall(SYS_clone, CLONE_FILES | SIGCHLD, nullptr, nullptr, nullptr, 0);
+		pid = syscall(SYS_clone, CLONE_FILES | CLONE_PIDFD | SIGCHLD, nullptr, &pidfd, nullptr, 0);
 	}
 	if (pid == 0)
 		survive(run);
-	return pid < 0 ? err_set(e, -errno, "no process can be started: %s", strerror(errno)) : 0;
+	return pid < 0 ? err_set(e, -errno, "no process can be started: %s", strerror(errno)) : pidfd;
 }

@@ -7,7 +7,7 @@
  *
  * All locks end if this server is killed. So a second process, the survivor, shares its descriptors, and thereby keeps
  * the links and their locks until it has killed the holders. It cannot tell open files apart, so it kills whoever has
- * a locked file open.
+ * a locked file open. The server must not go on without it.
  */
 #ifndef GODWIT_FILES_HOLDERS_H
 #define GODWIT_FILES_HOLDERS_H
@@ -26,7 +26,7 @@ void holders_kill(void *tree, struct remote *r); /* for struct remotes */
 void holders_kill_of(struct tree *t, struct file *f); /* only those of one open file */
 void holders_found(fuse_req_t req, const struct file *f); /* answers HOLDERS_IOCTL */
 
-/* Starts the survivor, before there is a thread. Returns 0, or -errno with e. */
+/* Starts the survivor, before there is a thread. Returns a pidfd of it, or -errno with e. */
 int holders_start_survivor(const char *run, struct err *e) _must_check_;
 void holders_note(struct file *f); /* tells the survivor whether the file has a lock, before a program learns that */
 void holders_dismiss_survivor(); /* It will kill nobody. */

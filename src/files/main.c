@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include "../base/log.h"
@@ -42,23 +43,35 @@ static void on_signal(void *arg, int signo)
 	loop_stop(arg, 0);
 }
 
+/* A process with threads cannot safely start another survivor. So the server ends in order, which kills the holders of
+ * locks, and the launcher starts both anew. */
+static void on_survivor_ended(void *arg, int fd, uint32_t events)
+{
+	log_warn("godwit-locks has ended, so this server ends too, and kills the holders of its locks");
+	loop_stop(arg, 0);
+}
+
 static int serve(const char *run, const char *tree_dir, struct err *e)
 {
+	int survivor = holders_start_survivor(run, e);
 	static struct state state;
 	static struct tree tree;
 	struct loop *loop = NULL;
 	char dir[300];
 	sigset_t set;
-	int r = loop_new(&loop);
+	int r;
 
+	if (survivor < 0)
+		return survivor;
+	r = loop_new(&loop);
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
 	if (r == 0)
 		r = loop_add_signals(loop, &set, on_signal, loop);
-	if (r < 0)
-		return err_set(e, r, "out of memory");
+	if (r < 0 || !loop_add_fd(loop, survivor, EPOLLIN | EPOLLONESHOT, on_survivor_ended, loop))
+		return err_set(e, -ENOMEM, "out of memory");
 	(void)snprintf(dir, sizeof(dir), "%s/cluster", run);
 	r = state_open(&state, loop, run, dir, e);
 	if (r == 0 && mount_would_hide(tree_dir))
@@ -90,8 +103,7 @@ int main(int argc, char **argv)
 		log_error("its capabilities cannot be dropped");
 		return 1;
 	}
-	if (wait_for_turn(argv[2], &e) < 0 || holders_start_survivor(argv[2], &e) < 0 ||
-	    serve(argv[2], argv[4], &e) < 0) {
+	if (wait_for_turn(argv[2], &e) < 0 || serve(argv[2], argv[4], &e) < 0) {
 		log_error("%s", e.text);
 		return 1;
 	}

@@ -154,6 +154,22 @@ signal.pause()' "$far"
 }
 aside server_killed
 
+companion_killed() {
+	local round name
+	begin
+	for round in godwit-locks godwit-files; do
+		name=holder-$round
+		start $name n1 -u games sh -c 'exec 9>"$1" && flock 9 && echo ready && exec sleep 600' sh "$far/lock"
+		wait_for "a process has a lock" 30 test -s "$work/$name/out"
+		on n1 sh -c 'kill -KILL $(pgrep -x -r R,S,D "$1")' sh $round
+		wait_for "which ends with $round" 30 on n2 flock -n "$work/lock" true || return
+		has_ended "and so does its holder" $name || return
+		wait_for "which is reported" 30 on n1 sh -c 'godwit log "$1" | grep -q "is killed"' sh "$pid"
+		wait_for "both servers are there again" 60 on n1 sh -c 'pgrep -x -r R,S,D godwit-locks && test -e "$1"' sh "$far/lock"
+	done
+}
+aside companion_killed
+
 slow_disk() {
 	local server
 	command -v bindfs >/dev/null || { echo "skipped: there is no bindfs to be a slow disk"; return; }
