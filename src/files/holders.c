@@ -224,7 +224,7 @@ static void kill_if_cut_off(struct search *s, int fds, const char *number, mode_
 	if (statx(fds, number, AT_STATX_FORCE_SYNC, STATX_SIZE, &x) == 0 || errno != ENOTCONN)
 		return;
 	(void)!readlinkat(fds, number, path, sizeof(path) - 1);
-	loss_tell_lock_on(s->errand.tree, path, s->suspect);
+	loss_tell_open_file(s->errand.tree, path, s->suspect);
 	s->killed = kill(s->suspect, SIGKILL) == 0;
 }
 
@@ -255,7 +255,7 @@ static void await_end_of_server()
 		(void)sigwaitinfo(&set, &info);
 }
 
-[[noreturn]] static void survive(const char *run)
+[[noreturn]] static void survive(const char *run, const char *tree_dir)
 {
 	static struct tree tree;
 	struct search s = {.errand = {.arg = &s, .tree = &tree}, .examine = kill_if_cut_off};
@@ -268,6 +268,7 @@ static void await_end_of_server()
 	(void)alarm(SURVIVOR_SECONDS);
 	close_fuse_devices();
 	tree.run = run;
+	tree.dir = tree_dir;
 	buf_init(&s.inos, 0);
 	if (!locked->used)
 		_exit(0);
@@ -278,7 +279,7 @@ static void await_end_of_server()
 	_exit(0);
 }
 
-int holders_start_survivor(const char *run, struct err *e)
+int holders_start_survivor(const char *run, const char *tree_dir, struct err *e)
 {
 	long pid = -1;
 	int pidfd = -1;
@@ -290,6 +291,6 @@ int holders_start_survivor(const char *run, struct err *e)
 		pid = syscall(SYS_clone, CLONE_FILES | CLONE_PIDFD | SIGCHLD, nullptr, &pidfd, nullptr, 0);
 	}
 	if (pid == 0)
-		survive(run);
+		survive(run, tree_dir);
 	return pid < 0 ? err_set(e, -errno, "no process can be started: %s", strerror(errno)) : pidfd;
 }

@@ -95,14 +95,13 @@ void loss_await_daemon(struct tree *t)
 		;
 }
 
-void loss_tell_lock_on(struct tree *t, char *what, pid_t pid)
+static void tell_kill(struct tree *t, pid_t pid, const char *why, const char *what)
 {
 	char name[64];
 	struct err loss = {0};
 
 	name_of(pid, name, sizeof(name));
-	text_defuse(what);
-	(void)err_set(&loss, -ENOLCK, "%s (process %d) is killed, because it has lost its lock on %s", name, pid, what);
+	(void)err_set(&loss, -ENOLCK, "%s (process %d) is killed, because %s %s", name, pid, why, what);
 	tell(t, NULL, (uid_t)status_of(pid, "Uid"), pid, name, &loss);
 }
 
@@ -111,7 +110,29 @@ void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid)
 	char what[300];
 
 	describe(f, what, sizeof(what));
-	loss_tell_lock_on(t, what, pid);
+	tell_kill(t, pid, "it has lost its lock on", what);
+}
+
+/* The kernel's path leads through hidden directories: .NODE or ..NODE, and before that .all in a remote command. */
+static void remove_hidden_names(const char *tree_dir, char *path)
+{
+	size_t n = strlen(tree_dir);
+	char *name;
+	const char *node;
+
+	if (strncmp(path, tree_dir, n) != 0 || path[n] != '/')
+		return;
+	name = path + n + 1;
+	node = strncmp(name, ".all/.", strlen(".all/.")) == 0 ? name + strlen(".all/") : name;
+	node += strspn(node, ".");
+	memmove(name, node, strlen(node) + 1);
+}
+
+void loss_tell_open_file(struct tree *t, char *path, pid_t pid)
+{
+	remove_hidden_names(t->dir, path);
+	text_defuse(path);
+	tell_kill(t, pid, "godwit-files has died, and it may hold the lock on its open file", path);
 }
 
 void loss_tell(struct call *c)

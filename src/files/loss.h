@@ -19,7 +19,8 @@ struct tree;
 void loss_tell(struct call *c);
 /* Tells in the same ways of a process that is about to be killed, as its lock by that file has ended. */
 void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid);
-void loss_tell_lock_on(struct tree *t, char *what, pid_t pid); /* the same for a file's name, which it defuses */
+/* Does the same for the survivor, which knows only that the process has a locked file open. Changes path. */
+void loss_tell_open_file(struct tree *t, char *path, pid_t pid);
 void loss_await_daemon(struct tree *t); /* runs the loop until each report is answered or late */
 
 #endif

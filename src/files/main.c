@@ -53,7 +53,7 @@ static void on_survivor_ended(void *arg, int fd, uint32_t events)
 
 static int serve(const char *run, const char *tree_dir, struct err *e)
 {
-	int survivor = holders_start_survivor(run, e);
+	int survivor = holders_start_survivor(run, tree_dir, e);
 	static struct state state;
 	static struct tree tree;
 	struct loop *loop = NULL;

@@ -146,7 +146,7 @@ signal.pause()' "$far"
 	says "the locks last as long as their holders" 1 "" on n2 flock -w 1 "$work/script" true
 	on n1 sh -c 'kill -CONT $(pgrep -x godwit-locks)'
 	wait_for "then they end" 30 on n2 flock -n "$work/script" true
-	has "which is reported" "it has lost its lock on" "$(on n1 godwit log "$shell")"
+	has "which is reported" "it may hold the lock on its open file $far/script" "$(on n1 godwit log "$shell")"
 	for name in part shell directory; do has_ended "the holder $name ends" $name; done
 	is "by SIGKILL" "137 137 137" "$(cat "$work"/{part,shell,directory}/status | xargs)"
 	wait_for "the files are there again" 60 on n1 test -e "$far/script"
