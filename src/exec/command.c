@@ -402,6 +402,7 @@ static void begin(struct executor *x, const struct wire_exec_start *m, struct ke
 
 	(void)snprintf(s->view.node, sizeof(s->view.node), "%s", x->caller);
 	(void)snprintf(s->view.run, sizeof(s->view.run), "%s", x->run);
+	s->view.server_ns = view_is_wanted(&s->view) ? view_server_time(x->run) : 0;
 	if (x->n_commands >= 2 * EXEC_COMMANDS_MAX || fault_point(FAULT_EXECUTOR_START) < 0) {
 		(void)err_reason(&e, REASON_BUSY, -EBUSY, "it executes too much already");
 		say_error(x, m->id, EXEC_ERROR_NODE, &e);

@@ -646,8 +646,8 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 		drop_capabilities();
 		if (r < 0)
 			fail(k, EXEC_ERROR_PLACE, &e);
-	} else if (k->far >= 0) {
-		view_renew(k->far);
+	} else if (k->far >= 0 && view_renew(&k->view, k->far, &e) < 0) {
+		fail(k, EXEC_ERROR_PLACE, &e);
 	}
 	forget_loss();
 	k->served = true;

@@ -191,7 +191,7 @@ static char **take_copies(struct keeper_room *room, size_t *used, char *const *w
 
 uint64_t keeper_view_key(const struct keeper_start *s)
 {
-	return files_hash(s->view.digest + s->view.root_ns, s->view.top) | 1;
+	return files_hash(s->view.digest + s->view.root_ns + s->view.server_ns, s->view.top) | 1;
 }
 
 int keeper_begin(struct keeper *k, const struct keeper_start *s)

@@ -66,12 +66,25 @@ uint64_t view_digest()
 	return mounts_read(&own, "/proc/self/mountinfo") < 0 ? 1 : digest_of(&own);
 }
 
-uint64_t view_root_time()
+static uint64_t time_of(const char *path)
 {
 	struct stat st = {};
 
-	(void)stat("/", &st);
+	(void)stat(path, &st);
 	return (uint64_t)files_ns(st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+}
+
+uint64_t view_root_time()
+{
+	return time_of("/");
+}
+
+uint64_t view_server_time(const char *run)
+{
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", run, FILES_SERVER_LOCK);
+	return time_of(path);
 }
 
 /* ---- the plan ---------------------------------------------------------------------------------------------------- */
@@ -378,6 +391,11 @@ static int mount_view(struct plan *p, const struct view *v, struct err *e)
 	return r < 0 ? err_reason(e, REASON_DIRECTORY, r, "%.200s has no place there: %s", path, strerror(-r)) : 0;
 }
 
+static int fail_without_files(const struct view *v, struct err *e)
+{
+	return err_reason(e, REASON_DIRECTORY, -ENOENT, "it does not see the files of %s (/mfs)", v->node);
+}
+
 int view_enter(const struct view *v, struct err *e)
 {
 	_cleanup_free_ struct plan *p = calloc(1, sizeof(*p));
@@ -385,7 +403,7 @@ int view_enter(const struct view *v, struct err *e)
 	int r = p ? far_root(v->node, p->root) : -ENOMEM;
 
 	if (r < 0 || (root = open(p->root, O_PATH | O_CLOEXEC)) < 0)
-		return err_reason(e, REASON_DIRECTORY, -ENOENT, "it does not see the files of %s (/mfs)", v->node);
+		return fail_without_files(v, e);
 	(void)snprintf(p->tree, sizeof(p->tree), "%.*s", (int)(strrchr(p->root, '/') - p->root), p->root);
 	if (v->digest)
 		r = plan_whole_tree(p, v, e);
@@ -399,9 +417,11 @@ int view_enter(const struct view *v, struct err *e)
 	return r < 0 ? r : take_fd(&root);
 }
 
-void view_renew(int root)
+int view_renew(const struct view *v, int root, struct err *e)
 {
-	(void)!faccessat(root, ".", F_OK, 0);
+	bool is_dead = faccessat(root, ".", F_OK, 0) < 0 && errno == ENOTCONN;
+
+	return is_dead ? fail_without_files(v, e) : 0;
 }
 
 int view_change_directory(const struct place *want, const char *node, struct err *e)

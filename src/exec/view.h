@@ -20,6 +20,7 @@ struct view {
 	char run[108]; /* the directory of this node's daemon */
 	uint64_t digest; /* view_digest() of the caller, whose whole tree is wanted; or 0 */
 	uint64_t root_ns; /* its view_root_time() */
+	uint64_t server_ns; /* view_server_time() of this node */
 	char top[PATH_MAX + 1]; /* without a digest: the only directory that is wanted, or "" */
 };
 
@@ -32,14 +33,17 @@ static inline bool view_is_wanted(const struct view *v)
 uint64_t view_digest();
 /* Returns the time of the last change of "/". A view has a copy of its entries, which is good until the next one. */
 uint64_t view_root_time();
+/* Returns the time at which this node's server of /mfs started. A view's mounts are dead once that server has ended. */
+uint64_t view_server_time(const char *run);
 
 /* Moves this process into the view for good. Returns a descriptor of the caller's root in /mfs, or -errno with e
  * (reason DIRECTORY), after which the process should exit. */
 int view_enter(const struct view *v, struct err *e) _must_check_;
 
 /* Makes the next command see all changes to the caller's system files so far (files/recall.h), as view_enter() does
- * for the first one. root is what that has returned. */
-void view_renew(int root);
+ * for the first one. root is what that has returned. Returns 0, or -errno with e (reason DIRECTORY) if its mount is
+ * dead. */
+int view_renew(const struct view *v, int root, struct err *e) _must_check_;
 
 /* In a view, changes to the caller's working directory. Returns 0, or -errno with e (reason DIRECTORY). */
 int view_change_directory(const struct place *want, const char *node, struct err *e) _must_check_;

@@ -90,6 +90,9 @@ enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8
  */
 #define FILES_VERBATIM ".."
 
+/* The running server locks this file in the daemon's directory. Its time of modification is that server's start. */
+constexpr char FILES_SERVER_LOCK[] = "files.lock";
+
 #define FILES_AHEAD (4U << 20) /* bytes that are written before the answer has come */
 #define FILES_DATA_MAX (1U << 20) /* of one message */
 #define FILES_SMALL (64U << 10) /* comes with the answer to FILES_OPEN */

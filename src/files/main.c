@@ -11,10 +11,12 @@
 #include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include "../base/log.h"
 #include "../base/prompt.h"
 #include "../privilege/own_filter.h"
 #include "../privilege/rights.h"
+#include "files.h"
 #include "holders.h"
 #include "state.h"
 #include "tree.h"
@@ -26,7 +28,7 @@ static int wait_for_turn(const char *run, struct err *e)
 	char path[300];
 	int fd;
 
-	(void)snprintf(path, sizeof(path), "%s/files.lock", run);
+	(void)snprintf(path, sizeof(path), "%s/%s", run, FILES_SERVER_LOCK);
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return err_set(e, -errno, "%s cannot be opened: %s", path, strerror(errno));
@@ -35,6 +37,7 @@ static int wait_for_turn(const char *run, struct err *e)
 		if (errno != EINTR)
 			return err_set(e, -errno, "%s cannot be locked: %s", path, strerror(errno));
 	(void)prctl(PR_SET_PDEATHSIG, 0);
+	(void)futimens(fd, nullptr);
 	return 0; /* held until the end */
 }
 

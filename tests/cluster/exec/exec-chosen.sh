@@ -134,6 +134,17 @@ is "signals of children do not interrupt kill()" "" "$(in_dir '$x sh -c "for i i
 says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
 says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
 
+echo "# the server of /mfs is killed"
+kill_server() {
+	local server
+	server=$(on n2 pgrep -x godwit-files)
+	on n2 kill -KILL "$server"
+	wait_for "another takes its place" 60 on n2 sh -c '! pgrep -x godwit-files | grep -qx "$1" && test -d /run/mfs/n1/run/only-here' sh "$server"
+}
+is "a command leaves its mounts for the next" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
+kill_server
+is "which gets new ones" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
+
 echo "# watches"
 cat >watches <<'END'
 import ctypes, errno
