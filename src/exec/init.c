@@ -67,7 +67,9 @@ static void answer_kill(const struct services *s)
 	char last[16] = "";
 
 	(void)!pread(s->last_pid, last, sizeof(last) - 1, 0);
-	kills_answer(s->listener, (struct own_pids){s->first_descendant, (pid_t)strtol(last, nullptr, 10)}, s->far);
+	if (!kills_answer(s->listener, (struct own_pids){s->first_descendant, (pid_t)strtol(last, nullptr, 10)},
+			  s->far))
+		(void)kill(KEEPER_PID, INIT_CUT_OFF_SIGNAL);
 }
 
 /* Permission events could refuse the open. But the user may stop init, and could then block any file for everybody. */
@@ -131,6 +133,14 @@ static void close_all_but(int a, int b, int c)
 	(void)close_range((unsigned)highest + 1, ~0U, 0);
 }
 
+/* An exit alone would close the listener first, and a waiting kill() would return before its process is killed. */
+[[noreturn]] static void end_namespace()
+{
+	assert(getpid() == 1);
+	(void)kill(-1, SIGKILL);
+	_exit(0);
+}
+
 [[noreturn]] static void serve(int socket, int last_pid, int far)
 {
 	struct services s = {.last_pid = last_pid, .events = -1, .far = far, .listener = -1};
@@ -154,7 +164,7 @@ static void close_all_but(int a, int b, int c)
 		if (!p[0].revents)
 			continue;
 		if (sock_recv_fd(socket, &r, sizeof(r), &file) != sizeof(r))
-			_exit(0);
+			end_namespace();
 		result = answer(&s, &r, file);
 		(void)!send(socket, &result, sizeof(result), MSG_NOSIGNAL | MSG_DONTWAIT);
 	}

@@ -11,12 +11,15 @@
 #ifndef GODWIT_EXEC_INIT_H
 #define GODWIT_EXEC_INIT_H
 
+#include <signal.h>
 #include <sys/types.h>
 #include "../base/err.h"
 #include "kills.h"
 
 constexpr char INIT_NAME[] = "godwit-view";
 constexpr pid_t INIT_FIRST_FREE = 3; /* Init and the keeper have the pids below. */
+/* Init sends this to the keeper if a call of kills.h cannot be answered. The keeper must then exit. */
+constexpr int INIT_CUT_OFF_SIGNAL = SIGPWR;
 
 struct init {
 	int socket; /* -1: this process is in the node's pid namespace */

@@ -143,6 +143,7 @@ static void outlive_descendants(const struct life *k)
 {
 	FILE *children = proc_open_children(getpid(), getpid());
 	struct proc_stat child;
+	sigset_t cut_off;
 	pid_t pid;
 
 	(void)close(k->orders);
@@ -158,6 +159,10 @@ static void outlive_descendants(const struct life *k)
 	}
 	if (children)
 		(void)fclose(children);
+	(void)sigemptyset(&cut_off);
+	(void)sigaddset(&cut_off, INIT_CUT_OFF_SIGNAL);
+	if (k->init.socket >= 0) /* Nobody is left to be told, so the signal may simply kill us. */
+		(void)sigprocmask(SIG_UNBLOCK, &cut_off, nullptr);
 	while (wait(nullptr) > 0)
 		;
 }
@@ -577,6 +582,7 @@ static int prepare(struct life *k)
 	lead_session(k);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
+	(void)sigaddset(&set, INIT_CUT_OFF_SIGNAL);
 	k->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	return k->signals < 0 ? -errno : 0;
 }
@@ -692,6 +698,26 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	note(k, NOTE_STARTED, k->main_on_node, NULL);
 }
 
+/* When the keeper exits, init kills the whole namespace at once, so that no script acts on the death of a child. */
+static void take_signal(const struct life *k)
+{
+	struct signalfd_siginfo info = {};
+	struct err e = {};
+	bool is_from_init;
+
+	(void)!read(k->signals, &info, sizeof(info));
+	is_from_init = k->init.socket >= 0 && info.ssi_pid == 1;
+	if (!is_from_init || info.ssi_signo != INIT_CUT_OFF_SIGNAL)
+		return;
+	(void)err_reason(
+	    &e, REASON_LINK_LOST, -ENOTCONN,
+	    "the command is killed, because it has lost the files of %s (/mfs), and its kill() cannot reach "
+	    "the processes there; run it again",
+	    k->view.node);
+	note(k, NOTE_ERROR, EXEC_ERROR_LOST, &e);
+	_exit(1);
+}
+
 /* Until there is nothing of the command any more, true, or the executor's end is closed. */
 static bool keep(struct life *k)
 {
@@ -706,11 +732,8 @@ static bool keep(struct life *k)
 			return true;
 		if (poll(p, 2, -1) < 0 && errno != EINTR)
 			return false;
-		if (p[1].revents) {
-			struct signalfd_siginfo info;
-
-			(void)!read(k->signals, &info, sizeof(info));
-		}
+		if (p[1].revents)
+			take_signal(k);
 		if (!p[0].revents)
 			continue;
 		if (recv(k->orders, &o, sizeof(o), MSG_DONTWAIT) != sizeof(o))

@@ -113,26 +113,37 @@ static int kill_on_callers_node(int far, pid_t target, int signo)
 	return root < 0 || ioctl(root, FILES_KILL_IOCTL, &(struct files_kill){target, signo}) < 0 ? -errno : 0;
 }
 
-/* No descriptor can refer to another node's process. After ENOSYS, programs use kill() as on an older kernel. */
+static bool is_result_of_kill(int r)
+{
+	return r == 0 || r == -ESRCH || r == -EPERM || r == -EINVAL;
+}
+
+/* No descriptor can refer to another node's process. After ENOSYS, programs use kill() as on an older kernel.
+ * Returns 0 or -errno: -ENOTCONN if the node cannot be asked. */
 static int result_of(const struct seccomp_notif *call, int far)
 {
 	int refusal = call->data.nr == SYS_pidfd_open ? -ENOSYS : is_other_user((pid_t)call->pid) ? -EPERM : 0;
 	int r = kill_on_callers_node(far, (pid_t)call->data.args[0], refusal ? 0 : (int)call->data.args[1]);
 
+	if (!is_result_of_kill(r))
+		return -ENOTCONN;
 	return refusal && r != -ESRCH ? refusal : r;
 }
 
-void kills_answer(int listener, struct own_pids own, int far)
+bool kills_answer(int listener, struct own_pids own, int far)
 {
 	struct seccomp_notif call = {};
 	struct seccomp_notif_resp answer = {};
 
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0)
-		return;
+		return true;
 	answer.id = call.id;
 	if (is_own(own, (pid_t)call.data.args[0]) || has_further_namespace((pid_t)call.pid))
 		answer.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
 	else
 		answer.error = result_of(&call, far);
+	if (answer.error == -ENOTCONN && ioctl(listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &call.id) == 0)
+		return false;
 	(void)ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &answer);
+	return true;
 }

@@ -144,6 +144,23 @@ kill_server() {
 is "a command leaves its mounts for the next" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
 kill_server
 is "which gets new ones" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
+cat >asks-later <<'END'
+echo up
+$awaits "$1"
+$tells 0 "$2" >"$1.answer"
+: >"$1.went-on"
+END
+start attached n1 -u games sh -c 'godwit exec --from n2 sh asks-later attached $$'
+wait_for "a command runs" 30 grep -q up "$work/attached/out"
+g sh -c 'godwit exec --from n2 sh -c "sh asks-later detached $$ >/dev/null 2>&1 &"'
+wait_for "and so does a detached descendant" 30 on n2 pgrep -f '^sh asks-later detached'
+kill_server
+touch attached detached
+wait_for "a kill() that cannot be passed on ends the command" 30 test -s "$work/attached/status"
+is "as a failure of Godwit" 125 "$(cat "$work/attached/status")"
+has "which is named" "its kill() cannot reach" "$(cat "$work/attached/err")"
+wait_for "it also ends the descendant" 30 on n2 sh -c '! pgrep -f "^sh asks-later"'
+is "neither has had an answer, or has gone on" "" "$(find . -name '*.went-on' -o -name '*.answer' -size +0)"
 
 echo "# watches"
 cat >watches <<'END'
