@@ -59,9 +59,10 @@ int kills_filter(const struct used_pids *callers, pid_t first, pid_t pid_max)
 	/* The long jumps all lead to the last instruction. A negative pid names a process group. */
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
-	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MACHINE_AUDIT_ARCH, 0, 11),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, MACHINE_AUDIT_ARCH, 0, 12),
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_kill, 1, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_kill, 2, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_rt_sigqueueinfo, 1, 0),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_open, 0, 8),
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
 	    BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, INT32_MAX, 0, 1),
@@ -119,10 +120,13 @@ static bool is_result_of_kill(int r)
 }
 
 /* No descriptor can refer to another node's process. After ENOSYS, programs use kill() as on an older kernel.
+ * The value of sigqueue() is not passed on, so that call may only probe.
  * Returns 0 or -errno: -ENOTCONN if the node cannot be asked. */
 static int result_of(const struct seccomp_notif *call, int far)
 {
-	int refusal = call->data.nr == SYS_pidfd_open ? -ENOSYS : is_other_user((pid_t)call->pid) ? -EPERM : 0;
+	bool has_value = call->data.nr == SYS_rt_sigqueueinfo && (int)call->data.args[1] != 0;
+	bool is_forbidden = has_value || is_other_user((pid_t)call->pid);
+	int refusal = call->data.nr == SYS_pidfd_open ? -ENOSYS : is_forbidden ? -EPERM : 0;
 	int r = kill_on_callers_node(far, (pid_t)call->data.args[0], refusal ? 0 : (int)call->data.args[1]);
 
 	if (!is_result_of_kill(r))

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * kill() and pidfd_open() in the pid namespace of a view (init.h). A pid that the namespace has never had is one of the
- * caller's node, as from a pid file. A seccomp filter hands such calls to init, which asks that node through /mfs.
+ * kill(), sigqueue() and pidfd_open() in the pid namespace of a view (init.h). A pid that the namespace has never had
+ * is one of the caller's node, as from a pid file. A seccomp filter hands such calls to init, which asks that node
+ * through /mfs.
  *
  * A signal can interrupt a call that waits for init, and no program expects EINTR from kill(). So the filter passes
  * the command's pid, and those of its descendants as far as the caller's node does not use them.

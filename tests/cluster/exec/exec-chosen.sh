@@ -79,7 +79,7 @@ on n3 mount --bind "$work/version" /proc/version
 is "what covers a part of /proc stays there" covered "$(on -u man n1 godwit exec --from n3 cat /proc/version 2>&1)"
 
 cat >tells <<'END'
-import errno, os, sys
+import ctypes, errno, os, sys
 def tell(call, *arguments):
     try:
         call(*arguments)
@@ -88,6 +88,9 @@ def tell(call, *arguments):
     return 'ok'
 if sys.argv[1] == 'pidfd':
     print(tell(os.pidfd_open, int(sys.argv[2])), tell(os.pidfd_open, os.getpid()))
+elif sys.argv[1] == 'queue':
+    queue = ctypes.CDLL(None, use_errno=True).sigqueue
+    print(*(errno.errorcode[ctypes.get_errno()] if queue(int(pid), signo, None) else 'ok' for pid in sys.argv[2:] for signo in (0, 15)))
 else:
     print(*(tell(os.kill, int(pid), int(sys.argv[1])) for pid in sys.argv[2:]))
 END
@@ -103,6 +106,7 @@ alike "a signal reaches one of them, or a group" 'sleep 1779 & one=$!; setsid sh
 is "also from a detached descendant" ok "$(in_dir '$x sh -c "{ $awaits go; $tells 0 $$ >o; mv o out; } >/dev/null 2>&1 &"
 	: >go; $awaits out; cat out')"
 is "pidfd_open() sends a program to kill()" "ENOSYS ok" "$(in_dir '$x $tells pidfd $$')"
+is "sigqueue() finds a process, but sends nothing" "ok EPERM ESRCH ESRCH" "$(in_dir 'true & wait; $x $tells queue $$ $!')"
 is "who has left root's rights cannot use them" EPERM \
 	"$(on n1 godwit exec --from n2 setpriv --reuid games "$python" tells 15 "$foreign" 2>&1)"
 on n1 kill "$foreign"
