@@ -33,7 +33,7 @@ constexpr int SERVER_ENDED = SIGUSR1;
 
 /* The survivor shares this memory. Each open file with a lock has a slot with its inode number; a free slot has 0. */
 static struct {
-	pid_t server;
+	pid_t server, survivor;
 	size_t used;
 	uint64_t slots[FILES_OPEN_MAX];
 } * locked;
@@ -92,6 +92,12 @@ static void search_process(struct search *s, pid_t pid)
 			s->examine(s, dirfd(fds), entry->d_name, x.stx_mode);
 }
 
+/* The copies that a search makes show up in both processes, which hold no lock. */
+static bool shares_our_descriptors(pid_t pid)
+{
+	return pid == locked->server || pid == locked->survivor;
+}
+
 /* A holder may fork before it is found, so the search is repeated once. */
 static int search_all(struct errand *e)
 {
@@ -105,7 +111,7 @@ static int search_all(struct errand *e)
 		while ((entry = readdir(all))) {
 			pid_t pid = (pid_t)strtol(entry->d_name, nullptr, 10);
 
-			if (pid > 0 && pid != getpid() && !caller_is_killed(pid))
+			if (pid > 0 && !shares_our_descriptors(pid) && !caller_is_killed(pid))
 				search_process(s, pid);
 		}
 	}
@@ -292,5 +298,7 @@ int holders_start_survivor(const char *run, const char *tree_dir, struct err *e)
 	}
 	if (pid == 0)
 		survive(run, tree_dir);
+	if (pid > 0)
+		locked->survivor = (pid_t)pid;
 	return pid < 0 ? err_set(e, -errno, "no process can be started: %s", strerror(errno)) : pidfd;
 }
