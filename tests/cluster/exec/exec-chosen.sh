@@ -138,34 +138,6 @@ is "signals of children do not interrupt kill()" "" "$(in_dir '$x sh -c "for i i
 says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
 says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
 
-echo "# the server of /mfs is killed"
-kill_server() {
-	local server
-	server=$(on n2 pgrep -x godwit-files)
-	on n2 kill -KILL "$server"
-	wait_for "another takes its place" 60 on n2 sh -c '! pgrep -x godwit-files | grep -qx "$1" && test -d /run/mfs/n1/run/only-here' sh "$server"
-}
-is "a command leaves its mounts for the next" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
-kill_server
-is "which gets new ones" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
-cat >asks-later <<'END'
-echo up
-$awaits "$1"
-$tells 0 "$2" >"$1.answer"
-: >"$1.went-on"
-END
-start attached n1 -u games sh -c 'godwit exec --from n2 sh asks-later attached $$'
-wait_for "a command runs" 30 grep -q up "$work/attached/out"
-g sh -c 'godwit exec --from n2 sh -c "sh asks-later detached $$ >/dev/null 2>&1 &"'
-wait_for "and so does a detached descendant" 30 on n2 pgrep -f '^sh asks-later detached'
-kill_server
-touch attached detached
-wait_for "a kill() that cannot be passed on ends the command" 30 test -s "$work/attached/status"
-is "as a failure of Godwit" 125 "$(cat "$work/attached/status")"
-has "which is named" "its kill() cannot reach" "$(cat "$work/attached/err")"
-wait_for "it also ends the descendant" 30 on n2 sh -c '! pgrep -f "^sh asks-later"'
-is "neither has had an answer, or has gone on" "" "$(find . -name '*.went-on' -o -name '*.answer' -size +0)"
-
 echo "# watches"
 cat >watches <<'END'
 import ctypes, errno
@@ -209,4 +181,32 @@ is "the reader does not see a clean end" 125 "$(cat "$work/last/out")"
 has "and the loss is named" "was lost" "$(cat "$work/last/err")"
 is "nor after the command has ended" 0 "$(cat "$work/behind/out")"
 is "the next command is not blamed" n2 "$(g godwit exec --node n2 uname -n 2>&1)"
+
+echo "# the server of /mfs is killed"
+kill_server() {
+	local server
+	server=$(on n2 pgrep -x godwit-files)
+	on n2 kill -KILL "$server"
+	wait_for "another takes its place" 60 on n2 sh -c '! pgrep -x godwit-files | grep -qx "$1" && test -d /run/mfs/n1/run/only-here' sh "$server"
+}
+is "a command leaves its mounts for the next" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
+kill_server
+is "which gets new ones" ok "$(g sh -c 'godwit exec --from n2 $tells 0 $$' 2>&1)"
+cat >asks-later <<'END'
+echo up
+$awaits "$1"
+$tells 0 "$2" >"$1.answer"
+: >"$1.went-on"
+END
+start attached n1 -u games sh -c 'godwit exec --from n2 sh asks-later attached $$'
+wait_for "a command runs" 30 grep -q up "$work/attached/out"
+g sh -c 'godwit exec --from n2 sh -c "sh asks-later detached $$ >/dev/null 2>&1 &"'
+wait_for "and so does a detached descendant" 30 on n2 pgrep -f '^sh asks-later detached'
+kill_server
+touch attached detached
+wait_for "a kill() that cannot be passed on ends the command" 30 test -s "$work/attached/status"
+is "as a failure of Godwit" 125 "$(cat "$work/attached/status")"
+has "which is named" "its kill() cannot reach" "$(cat "$work/attached/err")"
+wait_for "it also ends the descendant" 30 on n2 sh -c '! pgrep -f "^sh asks-later"'
+is "neither has had an answer, or has gone on" "" "$(find . -name '*.went-on' -o -name '*.answer' -size +0)"
 result
