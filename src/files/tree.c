@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
 #include "../base/log.h"
 #include "dir_lock.h"
 #include "files.h"
@@ -138,4 +139,8 @@ void tree_close(struct tree *t)
 	closes_end(t);
 	mount_close(&t->mount);
 	submounts_close(t);
+	/* A close with unread input is a reset. The executor would take that for an outage, and keep the locks. */
+	for (const struct remote *r = t->remotes.list; r; r = r->next)
+		if (r->link)
+			(void)shutdown(link_fd(r->link), SHUT_WR);
 }
