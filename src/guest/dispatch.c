@@ -329,7 +329,7 @@ static int serve_by_class(struct guest_thread *g, const struct seccomp_notif *re
 /* ---- the stages of a call -------------------------------------------------------------------------------------- */
 
 /* The call was interrupted at home before the process left, and home cannot tell which call it is: see
- * home/core/restart.c. The registers are still that call's. Only poll() reads its buffer again. */
+ * home/call/restart.c. The registers are still that call's. Only poll() reads its buffer again. */
 static int forward_restart(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const struct sysc_memory mem = {agent_read_argument, nullptr, g->a, agent_mem_writable};

@@ -1,49 +1,53 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwit-shepherd: started by the launcher for one process; ends when the process is home again or has ended.
- * Promise: it has the process's user, and the capabilities and the filter of src/privilege, before it reads the
- * first byte of a peer. Must not: be started by hand.
+ * godwit-shepherd: the launcher starts it for one process, and it exits when that process is home again or has ended.
+ * Promise: it has the process's user, and the capabilities and the filter of src/privilege, before it reads the first
+ * byte from a peer. Must not: be started by hand.
  */
-#include "home/memory/exclusive_shm.h"
+#include "child_start.h"
+#include "end.h"
+#include "events.h"
 #include "home/cache/cache.h"
+#include "home/call/procfs.h"
 #include "home/checkpoint/checkpoint.h"
 #include "home/checkpoint/rollback.h"
-#include "home/core/undo.h"
-#include "home/move/spill.h"
-#include "home/spill/keeper.h"
-#include "wire/direct.h"
-#include "home/loan/loans.h"
-#include "home/time/coarse_clock.h"
-#include "home/memory/leases.h"
-#include "home/core/mailbox.h"
-#include "home/memory/mappings.h"
-#include "orders.h"
-#include "home/task/remote_memory.h"
-#include "home/task/procfs.h"
-#include "step.h"
-#include "home/core/end.h"
-#include "home/task/fork.h"
-#include "home/core/heartbeat.h"
-#include "home/signal/ignored_signals.h"
-#include "home/move/pause.h"
-#include "home/move/postcopy.h"
-#include "home/move/precopy.h"
-#include "home/move/retry.h"
-#include "home/memory/shared_objects.h"
-#include "home/core/stats.h"
-#include "home/loan/signals.h"
-#include "home/signal/signals.h"
-#include "home/memory/dedup.h"
-#include "home/task/maxrss.h"
-#include "home/move/next_host.h"
+#include "home/core/daemon.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
 #include "home/core/idmap.h"
-#include "home/move/per_cpu.h"
+#include "home/core/mailbox.h"
+#include "home/core/transfer.h"
+#include "home/core/unwind.h"
+#include "home/host/next_host.h"
+#include "home/host/ping.h"
+#include "home/host/room.h"
+#include "home/host/status.h"
+#include "home/loan/loans.h"
+#include "home/memory/dedup.h"
+#include "home/memory/leases.h"
+#include "home/memory/mappings.h"
+#include "home/memory/per_cpu.h"
+#include "home/memory/shared_objects.h"
 #include "home/memory/unmapped.h"
+#include "home/move/exit.h"
+#include "home/move/pause.h"
+#include "home/shm/exclusive_shm.h"
+#include "home/signal/ignored_signals.h"
+#include "home/signal/lent_mask.h"
+#include "home/signal/signals.h"
+#include "home/spill/keeper.h"
+#include "home/spill/spill.h"
+#include "home/task/fork.h"
+#include "home/task/maxrss.h"
+#include "home/time/coarse_clock.h"
+#include "home/transport/heartbeat.h"
+#include "home/transport/stats.h"
+#include "home/undo/undo.h"
+#include "orders.h"
 
 #include <errno.h>
 #include <getopt.h>
 #include <grp.h>
-#include <setjmp.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -61,25 +65,29 @@
 #include "link/link.h"
 #include "privilege/own_filter.h"
 #include "privilege/rights.h"
+#include "wire/direct.h"
 #include "wire/reasons.h"
 
 #define ORDER_NS (30 * NSEC_PER_SEC)
 
-/* So that we can lease files that only a group may read. Fails in a container that maps not all of them. */
+/* The groups let the shepherd lease files that only a group may read. This fails in a container that does not map them
+ * all. */
 static int join_groups_of(pid_t pid)
 {
 	_cleanup_free_ gid_t *groups = NULL;
 	ssize_t n = proc_read_groups(pid, &groups);
-	int r = n < 0 ? (int)n : setgroups((size_t)n, groups) < 0 ? -errno : 0;
+	int r = (int)n;
 
-	if (r == 0)
+	if (n >= 0 && setgroups((size_t)n, groups) == 0)
 		return 0;
+	if (n >= 0)
+		r = -errno;
 	log_info("process %d: its shepherd cannot join its groups, so each question about a name is a trip: %s", pid,
 		 strerror(-r));
 	return setgroups(0, NULL);
 }
 
-/* The process's own user, and the right to trace it whatever its state (set-uid programs, dumpable off). */
+/* Takes the process's user, and keeps the right to trace it in any state (set-uid programs, dumpable off). */
 static int become_user_of(pid_t pid)
 {
 	uid_t uids[4];
@@ -94,35 +102,7 @@ static int become_user_of(pid_t pid)
 	return rights_keep(OWN_SHEPHERD);
 }
 
-/* Only a process that waits for this one needs it at home whatever that takes. */
-static void call_home(struct shepherd *s)
-{
-	if (remote_memory_is_waiting(loop_signal_sender(s->loop)))
-		shepherd_want_home_now(s, REASON_LEAVING);
-	else
-		room_called(s);
-}
-
-static void on_signal(void *arg, int signo)
-{
-	struct shepherd *s = arg;
-
-	if (signo == SIGCHLD)
-		s->news = true;
-	else if (signo == MAILBOX_SIGNAL)
-		s->mail = true;
-	else if (signo == SIGIO) {
-		unmapped_ask_for_lease(s);
-		loans_broken(s);
-	} else if (s->host[0])
-		call_home(s);
-	else if (pause_keeps_shepherd(s))
-		shepherd_end(s, HELPER_END_HOME, REASON_LEAVING, "the pause of process %d is ended by SIGTERM", s->pid);
-	else
-		_exit(0);
-}
-
-/* We have the process's user and its files open, so `fuser -k -HUP LOG` and `pkill -u` reach us as well as it. */
+/* The shepherd has the process's user and its files open, so `fuser -k -HUP LOG` and `pkill -u` reach it, too. */
 static void ignore_signals(void)
 {
 	static const int all[] = {SIGHUP, SIGINT, SIGQUIT, SIGUSR1, SIGUSR2, SIGPIPE, SIGXFSZ};
@@ -139,52 +119,53 @@ static void on_order_deadline(void *arg)
 		shepherd_end(s, HELPER_END_HOME, REASON_TIMEOUT, "no order came for process %d", s->pid);
 }
 
-static void after_event(void *arg)
+/* Returns `part`, and records in *failed if its allocation has failed. */
+static void *need(void *part, bool *failed)
 {
-	if (!pause_step(arg))
-		shepherd_step(arg);
-}
-
-int shepherd_begin(struct shepherd *s)
-{
-	int r = procfs_watch(s);
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGCHLD);
-	(void)sigaddset(&set, SIGTERM);
-	(void)sigaddset(&set, SIGIO);
-	(void)sigaddset(&set, MAILBOX_SIGNAL);
-	checkpoints_begin(s);
-	spill_forget(s);
-	loop_after_each(s->loop, after_event, s);
-	return r < 0 ? r : loop_add_signals(s->loop, &set, on_signal, s);
+	*failed |= !part;
+	return part;
 }
 
 static bool make_parts(struct shepherd *s)
 {
-	return (s->alone = exclusive_shm_new()) && (s->birth = calloc(1, sizeof(*s->birth))) &&
-	       (s->coarse = coarse_clock_new()) && (s->cache = cache_new()) && (s->ending = end_new()) &&
-	       (s->loans = loans_new()) && (s->heartbeat = heartbeat_new()) && (s->ignored = ignored_new()) &&
-	       (s->leases = leases_new()) && (s->mailbox = mailbox_new()) && (s->mappings = mappings_new()) &&
-	       (s->maxrss = maxrss_new()) && (s->next_host = next_host_new()) && (s->orders = orders_new()) &&
-	       (s->postcopy = calloc(1, sizeof(*s->postcopy))) && (s->precopy = calloc(1, sizeof(*s->precopy))) &&
-	       (s->procfs = procfs_new()) && (s->retry = calloc(1, sizeof(*s->retry))) &&
-	       (s->objects = shared_objects_new()) && (s->served = stats_new()) && (s->signals = signals_new()) &&
-	       (s->twins = dedup_new(s->run_dir)) && (s->per_cpu = per_cpu_new()) && (s->unmapped = unmapped_new()) &&
-	       (s->owners = idmap_new()) && (s->undo = undo_new()) &&
-	       (s->checkpoints = checkpoints_new(s->undo, shepherd_say)) && (s->spill = calloc(1, sizeof(*s->spill))) &&
-	       (s->wish = calloc(1, sizeof(*s->wish))) && (s->pause = pause_new());
+	bool failed = false;
+
+	s->cache = need(cache_new(), &failed);
+	s->coarse = need(coarse_clock_new(), &failed);
+	s->dedup = need(dedup_new(s->run_dir), &failed);
+	s->ending = need(end_new(), &failed);
+	s->forked = need(calloc(1, sizeof(*s->forked)), &failed);
+	s->heartbeat = need(heartbeat_new(ping_send), &failed);
+	s->idmap = need(idmap_new(), &failed);
+	s->ignored = need(ignored_new(), &failed);
+	s->leases = need(leases_new(), &failed);
+	s->loans = need(loans_new(), &failed);
+	s->mailbox = need(mailbox_new(), &failed);
+	s->mappings = need(mappings_new(), &failed);
+	s->maxrss = need(maxrss_new(), &failed);
+	s->next_host = need(next_host_new(), &failed);
+	s->objects = need(shared_objects_new(), &failed);
+	s->orders = need(orders_new(), &failed);
+	s->pause = need(pause_new(), &failed);
+	s->per_cpu = need(per_cpu_new(), &failed);
+	s->postcopy = need(calloc(1, sizeof(*s->postcopy)), &failed);
+	s->precopy = need(calloc(1, sizeof(*s->precopy)), &failed);
+	s->procfs = need(procfs_new(), &failed);
+	s->request = need(calloc(1, sizeof(*s->request)), &failed);
+	s->retry = need(calloc(1, sizeof(*s->retry)), &failed);
+	s->served = need(stats_new(), &failed);
+	s->shm = need(exclusive_shm_new(), &failed);
+	s->signal_loan = need(signal_loan_new(), &failed);
+	s->signals = need(signals_new(loans_before_event), &failed);
+	s->spill = need(calloc(1, sizeof(*s->spill)), &failed);
+	s->undo = need(undo_new(), &failed);
+	s->unmapped = need(unmapped_new(), &failed);
+	if (!failed)
+		s->checkpoints = need(checkpoints_new(s->undo), &failed);
+	return !failed;
 }
 
-static jmp_buf outermost;
-
-void shepherd_unwind(void)
-{
-	longjmp(outermost, 1);
-}
-
-/* A move that was under way has failed by that. */
+/* The rollback has also made any move fail that was under way. */
 static void report_rollback(struct shepherd *s)
 {
 	struct err e = {0};
@@ -198,7 +179,8 @@ static void report_rollback(struct shepherd *s)
 
 static int run_shepherd(struct shepherd *s)
 {
-	(void)setjmp(outermost);
+	if (s->forked->pending)
+		child_start_shepherd(s);
 	if (s->state == SHEPHERD_ENDS && rollback_try(s))
 		report_rollback(s);
 	if (s->state == SHEPHERD_ENDS)
@@ -244,19 +226,19 @@ int main(int argc, char **argv)
 	s.start_time = st.start_time;
 	maps_init(&s.maps);
 	ignore_signals();
-	/* We write the process's files, so a LimitFSIZE= of our own unit must not count. */
+	/* The shepherd writes the process's files, so a LimitFSIZE= of its own unit must not apply. */
 	(void)setrlimit(RLIMIT_FSIZE, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY});
-	if (!make_parts(&s) || loop_new(&s.loop) < 0 || shepherd_begin(&s) < 0 ||
+	if (!make_parts(&s) || loop_new(&s.loop) < 0 || shepherd_watch_events(&s) < 0 ||
 	    !loop_add_timer(s.loop, clock_mono_ns() + ORDER_NS, on_order_deadline, &s)) {
 		log_error("the shepherd cannot start");
 		return 1;
 	}
 	prompt_keep_session();
 	prompt_raise(0, NULL);
-	/* helper.sock and gate.sock are closed to users: connect before the privilege goes. */
+	/* helper.sock and gate.sock are closed to users, so the shepherd connects before it drops its privileges. */
 	shepherd_connect_helper(&s);
 	lease_gate_connect(s.run_dir);
-	exclusive_shm_look(&s);
+	exclusive_shm_scan(&s);
 	exclusive_shm_watch(&s);
 	force_probe();
 	r = become_user_of(s.pid);
@@ -266,5 +248,5 @@ int main(int argc, char **argv)
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	if (own_filter_enter(OWN_SHEPHERD, &e) < 0)
 		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "%s", e.text);
-	return run_shepherd(&s);
+	return shepherd_run(&s, run_shepherd);
 }

@@ -1,96 +1,70 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What is done next. Handlers note what they find in struct shepherd; when one has returned, shepherd_step() acts.
- * Promise: after each event of the loop all that is due is done, in this order, and nothing of it inside of a handler:
+ * Decides what is done next. Handlers record what they find in struct shepherd, and shepherd_step() acts after they
+ * return.
+ * Promise: after each event of the loop, all that is due is done in this order, and none of it inside a handler:
  *
- *   STEP_END      a handler has waited for the deputy and met its end, which the kernel tells only once
- *   STEP_ORDER    godwitd has ordered a move
- *   STEP_LOOK     a deputy has stopped while we waited for it
- *   STEP_MAIL     one may have made the call that was posted to it
- *   STEP_READ     the host's next message has left the socket already; a stream of them pauses for other events
- *   STEP_NEWS     a deputy may have stopped meanwhile: which? A stream of stops pauses likewise
- *   STEP_WAKE     the process is frozen on disk, and has a signal
- *   STEP_HOME     the process must come home, and can
- *   STEP_ORDERED  it was told to, and its memory is there
- *   STEP_PUT_OFF  the order that was put off can be carried out
- *   STEP_STAY     its host has sent it home, where no room is granted
- *   STEP_SPILL    its host is short of memory, and it may spill
- *   STEP_CHECKPOINT  one is due, and nothing else
+ *    STEP_END         a handler has waited for the deputy and seen its end, which the kernel reports only once
+ *    STEP_ORDER       godwitd has ordered a move
+ *    STEP_STOP        a deputy has stopped while a handler waited for it
+ *    STEP_MAIL        a deputy may have made the call that was posted to it
+ *    STEP_READ        the host's next message has been read from the socket; a stream of them yields to other events
+ *    STEP_POLL        a deputy may have stopped meanwhile; a stream of stops yields likewise
+ *    STEP_WAKE        the process is frozen on disk, and has a signal
+ *    STEP_HOME        the process must come home, and can
+ *    STEP_ORDERED     the process was ordered home, and its memory has arrived
+ *    STEP_PUT_OFF     the postponed order can be carried out
+ *    STEP_STAY        the host has evicted the guest, and home has granted no memory
+ *    STEP_SPILL       the host is short of memory, and the guest may spill
+ *    STEP_CHECKPOINT  a checkpoint is due, and nothing else is
  *
  * Must not: wait for an event.
  */
 #include "step.h"
+#include "home/call/stops.h"
 #include "home/checkpoint/checkpoint.h"
 #include "home/checkpoint/disk.h"
-#include "home/loan/loans.h"
-#include "home/move/retry.h"
-#include "home/move/spill.h"
-#include "home/move/comehome.h"
+#include "home/core/child.h"
+#include "home/core/daemon.h"
 #include "home/core/deputy.h"
-#include "home/core/end.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
+#include "home/core/transfer.h"
+#include "home/host/messages.h"
+#include "home/host/next_host.h"
+#include "home/loan/loans.h"
+#include "home/move/admit.h"
+#include "home/move/comehome.h"
+#include "home/move/spill_rounds.h"
 #include "home/signal/jobctl.h"
-#include "home/core/link.h"
-#include "home/move/next_host.h"
-#include "messages.h"
-#include "orders.h"
-#include "home/move/postcopy.h"
 #include "home/task/preexec.h"
-#include "home/move/precopy.h"
+#include "home/transport/link.h"
+#include "orders.h"
 
 #include "wire/reasons.h"
 
-static bool news_taken; /* since the loop's last event */
-static size_t news_turn; /* the thread to ask first, modulo their number */
+static bool stops_polled; /* The threads have been polled since the loop's last event. */
+static size_t poll_turn; /* This thread is polled first, modulo the number of threads. */
 
-void shepherd_want_home(struct shepherd *s, unsigned reason, unsigned nr)
+static bool has_stop_events(const struct shepherd *s)
 {
-	bool known = s->wish->stands && s->wish->reason == reason; /* asked again after a coming home that failed */
-
-	s->wish->stands = true;
-	s->wish->optional = false;
-	s->wish->reason = reason;
-	s->wish->nr = nr;
-	if (known)
-		return;
-	s->wish->told = reason;
-	if ((reason == REASON_CALL_HOME || reason == REASON_FORK || reason == REASON_EXEC) &&
-	    nr < ARRAY_SIZE(s->counts))
-		s->counts[nr].brought_home++;
+	return s->stop_pending || tracee_news_missed();
 }
 
-void shepherd_want_home_now(struct shepherd *s, unsigned reason)
+static bool may_read_message(const struct shepherd *s)
 {
-	if (!s->wish->stands || s->wish->optional) {
-		s->wish->stands = true;
-		s->wish->optional = false;
-		s->wish->reason = reason;
-		s->wish->nr = 0;
-	}
-	loop_remove(s->retry->timer);
-	s->retry->timer = NULL;
+	return s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop);
 }
 
-void shepherd_prefer_home(struct shepherd *s, unsigned reason)
+/* The process has a host, no child of vfork() uses its memory, and no move to another host has started. */
+static bool may_leave_host(const struct shepherd *s)
 {
-	if (s->wish->stands)
-		return;
-	shepherd_want_home(s, reason, 0);
-	s->wish->optional = true;
+	return s->link && !s->lent && !next_host_order(s);
 }
 
-void shepherd_drop_wish(struct shepherd *s)
+static bool order_must_wait(const struct shepherd *s)
 {
-	s->wish->stands = false;
-}
-
-bool shepherd_home_now(const struct shepherd *s)
-{
-	return s->wish->stands && !s->retry->timer && !s->lent && s->link;
-}
-
-static bool has_news(const struct shepherd *s)
-{
-	return s->news || tracee_news_missed();
+	return postcopy_under_way(s) || preexec_any(s) || next_host_is_awaited(s);
 }
 
 enum shepherd_next shepherd_next(const struct shepherd *s)
@@ -100,37 +74,37 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 	if (orders_has(s, ORDER_NEW))
 		return STEP_ORDER;
 	if (s->stopped)
-		return STEP_LOOK;
+		return STEP_STOP;
 	if (s->mail)
 		return STEP_MAIL;
-	if (s->link && !shepherd_home_now(s) && link_pending(s->link) && !loop_turn_is_over(s->loop))
+	if (may_read_message(s))
 		return STEP_READ;
-	if (has_news(s) && !(news_taken && loop_turn_is_over(s->loop)))
-		return STEP_NEWS;
+	if (has_stop_events(s) && !(stops_polled && loop_turn_is_over(s->loop)))
+		return STEP_POLL;
 	if (disk_has_signal(s))
 		return STEP_WAKE;
 	if (shepherd_home_now(s))
 		return STEP_HOME;
-	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && !s->lent && s->link && !next_host_order(s))
+	if (s->precopy->state == PRECOPY_READY && !s->precopy->asked && may_leave_host(s))
 		return STEP_ORDERED;
-	if (orders_has(s, ORDER_PUT_OFF) && !postcopy_under_way(s) && !preexec_any(s) && !next_host_is_awaited(s))
+	if (orders_has(s, ORDER_PUT_OFF) && !order_must_wait(s))
 		return STEP_PUT_OFF;
-	if (s->wish->room.stays && s->link && !s->lent && s->precopy->state == PRECOPY_NONE && !next_host_order(s))
+	if (s->request->room.stays && s->precopy->state == PRECOPY_NONE && may_leave_host(s))
 		return STEP_STAY;
 	if (spill_is_due(s))
 		return STEP_SPILL;
-	if (!s->wish->stands && !s->wish->room.evicted && checkpoint_is_due(s))
+	if (!s->request->pending && !s->request->room.evicted && checkpoint_is_due(s))
 		return STEP_CHECKPOINT;
 	return STEP_NOTHING;
 }
 
-/* Threads take turns, as the first ones may stop again and again. */
-static struct deputy *with_news(const struct shepherd *s)
+/* Returns a deputy that has stopped, or NULL. Threads take turns, as the first ones may stop again and again. */
+static struct deputy *poll_threads(const struct shepherd *s)
 {
 	if (!tracee_any_news())
 		return NULL;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		struct deputy *d = s->threads[news_turn++ % s->threads_n];
+		struct deputy *d = s->threads[poll_turn++ % s->threads_n];
 
 		if (tracee_poll(&d->t) > 0)
 			return d;
@@ -141,12 +115,12 @@ static struct deputy *with_news(const struct shepherd *s)
 static void come_home(struct shepherd *s, unsigned reason)
 {
 	if (reason == REASON_SIGNAL || reason == REASON_REQUESTED)
-		s->wish->told = reason;
+		s->request->last_reason = reason;
 	shepherd_come_home(s, reason);
 }
 
-/* The host waits also for the end of the last one. */
-static void look_at_children(struct shepherd *s)
+/* The link is flushed even if the last child has just ended, as the host waits for that, too. */
+static void poll_children(struct shepherd *s)
 {
 	bool any = s->children;
 
@@ -164,8 +138,8 @@ static void take_order(struct shepherd *s, enum order_place which)
 
 static enum shepherd_next next_step(struct shepherd *s)
 {
-	if (s->wish->follows && s->precopy->state == PRECOPY_NONE) {
-		s->wish->follows = false;
+	if (s->request->follows && s->precopy->state == PRECOPY_NONE) {
+		s->request->follows = false;
 		shepherd_want_home_now(s, REASON_LEAVING);
 	}
 	return shepherd_next(s);
@@ -177,7 +151,7 @@ void shepherd_step(void *arg)
 	enum shepherd_next next, tried = STEP_NOTHING;
 	struct deputy *d;
 
-	news_taken = false;
+	stops_polled = false;
 	while ((next = next_step(s)) != STEP_NOTHING && next != tried) {
 		switch (next) {
 		case STEP_END:
@@ -185,10 +159,10 @@ void shepherd_step(void *arg)
 		case STEP_ORDER:
 			take_order(s, ORDER_NEW);
 			break;
-		case STEP_LOOK:
+		case STEP_STOP:
 			d = s->stopped;
 			s->stopped = NULL;
-			deputy_look(d);
+			deputy_handle_stop(d);
 			break;
 		case STEP_MAIL:
 			deputy_read_mail(s);
@@ -196,11 +170,11 @@ void shepherd_step(void *arg)
 		case STEP_READ:
 			shepherd_read(s);
 			break;
-		case STEP_NEWS:
-			s->stopped = with_news(s);
-			look_at_children(s);
-			s->news = s->stopped;
-			news_taken = true;
+		case STEP_POLL:
+			s->stopped = poll_threads(s);
+			poll_children(s);
+			s->stop_pending = s->stopped;
+			stops_polled = true;
 			break;
 		case STEP_WAKE:
 			disk_wake(s);
@@ -215,17 +189,17 @@ void shepherd_step(void *arg)
 			if (room_yields_to_writer(s) &&
 			    disk_take(s, "a file that it maps is to be written, and its home has no room"))
 				break;
-			if (room_admits_wish(s))
-				come_home(s, s->wish->reason);
+			if (room_admits_request(s))
+				come_home(s, s->request->reason);
 			break;
 		case STEP_ORDERED:
-			tried = next; /* if it fails, it is tried again after the next event */
+			tried = next; /* If the return fails, it is tried again after the next event. */
 			come_home(s, REASON_REQUESTED);
 			break;
 		case STEP_STAY:
 			if (room_wants_disk(s))
 				(void)disk_take(s, "godwitd does not answer");
-			if (s->wish->room.stays)
+			if (s->request->room.stays)
 				room_stay(s);
 			break;
 		default:
@@ -237,6 +211,6 @@ void shepherd_step(void *arg)
 	checkpoints_before_sleep(s);
 	if (loans_before_sleep(s) < 0)
 		deputy_lost(s, "its files cannot be looked after");
-	if (has_news(s) || (s->link && link_pending(s->link)))
+	if (has_stop_events(s) || (s->link && link_pending(s->link)))
 		loop_come_back(s->loop);
 }

@@ -4,7 +4,7 @@
  * has: only a fork() can change that. So it may travel, is shared memory on the host as well, and a guest that has some
  * goes home to fork.
  * A small file that nobody else has open may travel likewise (VMA_FILED), as long as others are kept from opening it:
- * src/home/memory/exclusive_shm.c.
+ * src/home/shm/exclusive_shm.c.
  * Promise: never says so of memory that another process maps; what a process has mapped twice, it has twice everywhere.
  */
 #ifndef GODWIT_IMAGE_ALONE_H

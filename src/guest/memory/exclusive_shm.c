@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Files that the guest writes by shared mappings, and that nobody else can open while it is away:
- * src/home/memory/exclusive_shm.c. Promise: when the host dies, the file at home is as the guest had it at one moment,
+ * src/home/shm/exclusive_shm.c. Promise: when the host dies, the file at home is as the guest had it at one moment,
  * and no later than what anybody has seen of the guest. Must not: send what has not changed.
  *
  * The guest has them as shared memory. They are small, and so they are compared before each call with what home has.

@@ -9,8 +9,7 @@
  */
 #include "attributes.h"
 #include "home/core/deputy.h"
-#include "home/core/inputs.h"
-#include "home/core/link.h"
+#include "home/undo/inputs.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
 #include "dentries.h"

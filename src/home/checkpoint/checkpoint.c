@@ -1,21 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Takes checkpoints: FREEZE, the image goes into a file, RESUME. core/undo.c then knows for how long one holds.
+ * Takes checkpoints: FREEZE, the image goes into a file, RESUME. undo/undo.c then knows for how long one holds.
  * Promise: the last one is kept until the next is whole; one that fails costs the process only time. godwitd hears of
  * an effect before that is made. Must not: take one while the process has to move, or while its effects go on.
  */
 #include "checkpoint.h"
 #include "home/core/deputy.h"
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 #include "home/loan/loans.h"
-#include "home/move/next_host.h"
-#include "home/move/postcopy.h"
-#include "home/move/precopy.h"
 #include "home/move/relay.h"
-#include "home/move/spill.h"
-#include "home/task/threads.h"
+#include "home/spill/spill.h"
 #include "image_file.h"
 #include "safety.h"
+#include "snapshot.h"
+#include "home/core/daemon.h"
+#include "home/core/transfer.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -34,12 +33,6 @@
 #define NO_TURN_NS (60 * NSEC_PER_SEC) /* after which one is taken although godwitd has not answered */
 #define AFTER_FAILURE_NS (10 * NSEC_PER_SEC)
 
-static void drop_files(struct checkpoints *c)
-{
-	link_free(take_ptr(c->last.file));
-	link_free(take_ptr(c->next));
-}
-
 static void on_end(struct shepherd *s, bool by_effect)
 {
 	struct checkpoints *c = s->checkpoints;
@@ -50,31 +43,25 @@ static void on_end(struct shepherd *s, bool by_effect)
 	loop_remove(take_ptr(c->timer));
 	c->due = false;
 	safety_tell(s);
-	link_free(take_ptr(c->last.file));
+	link_free(take_ptr(s->undo->image));
 }
 
-struct checkpoints *checkpoints_new(struct undo *undo, int (*say)(struct shepherd *s, struct buf *b))
+struct checkpoints *checkpoints_new(struct undo *undo)
 {
-	struct checkpoints *c = calloc(1, sizeof(*c));
-
-	if (c)
-		c->say = say;
 	undo->ended = on_end;
-	return c;
+	return calloc(1, sizeof(struct checkpoints));
 }
 
 void checkpoints_begin(struct shepherd *s)
 {
-	struct checkpoints *c = s->checkpoints;
-
-	drop_files(c);
-	*c = (struct checkpoints){.say = c->say};
+	undo_drop_images(s);
+	*s->checkpoints = (struct checkpoints){0};
 }
 
 void checkpoint_drop(struct shepherd *s)
 {
 	undo_end(s);
-	drop_files(s->checkpoints);
+	undo_drop_images(s);
 	s->checkpoints->due = false;
 	s->checkpoints->untold = true;
 }
@@ -143,7 +130,7 @@ static void say_due(struct shepherd *s, bool is_due)
 
 	buf_init(&b, 0);
 	if (c->asks && wire_helper_checkpoint_due_encode(&(struct wire_helper_checkpoint_due){is_due}, &b) == 0)
-		(void)c->say(s, &b);
+		(void)!shepherd_say(s, &b);
 	c->asked_ns = is_due ? clock_mono_ns() : 0;
 	c->turn_ns = 0;
 }
@@ -189,8 +176,8 @@ static void on_timer(void *arg)
 	uint64_t next;
 
 	c->timer = NULL;
-	undo_look(s);
-	if (undo_holds(s) && !link_file_fits(c->last.file)) {
+	snapshot_check(s);
+	if (undo_holds(s) && !link_file_fits(s->undo->image)) {
 		(void)snprintf(c->failure, sizeof(c->failure), "%s is short of space", s->directory);
 		log_info("process %d gives up its checkpoint: %s", s->pid, c->failure);
 		checkpoint_drop(s);
@@ -246,17 +233,18 @@ static int take_image(struct shepherd *s, struct err *e)
 
 	if (r < 0)
 		return r;
-	r = image_file_receive(s, c->next, e);
+	r = image_file_receive(s, s->undo->next_image, e);
 	/* After a file that did not fit, the process is not stopped again until there is much more space. */
-	c->expected_bytes = link_bytes_sent(c->next) * (r < 0 ? 2 : 1);
+	c->expected_bytes = link_bytes_sent(s->undo->next_image) * (r < 0 ? 2 : 1);
 	if (r == 0)
 		r = prepare_deputies(s, e);
 	if (r == 0) {
-		link_free(c->last.file);
-		c->last = (struct checkpoint){c->next, s->rss, s->cpu_us, s->cpu_sys_us};
-		c->next = NULL;
-		link_replay(c->last.file);
-		r = undo_begin(s, e);
+		link_free(s->undo->image);
+		s->undo->image = s->undo->next_image;
+		c->last = (struct checkpoint){s->rss, s->cpu_us, s->cpu_sys_us};
+		s->undo->next_image = NULL;
+		link_replay(s->undo->image);
+		r = snapshot_take(s, e);
 	}
 	shepherd_put_signals_back(s);
 	shepherd_resume_guest(s);
@@ -273,7 +261,7 @@ static int take_and_pay(struct shepherd *s, struct err *e)
 		return err_set(e, -EBUSY, "%s", reason_sentence(REASON_SPILLS));
 	if (freezer_holds(s->pid))
 		return err_set(e, -EBUSY, FREEZER_WORDS);
-	r = image_file_open(s->directory, DISK_TENTH, MIN(c->expected_bytes, s->rss), &c->next, e);
+	r = image_file_open(s->directory, DISK_TENTH, MIN(c->expected_bytes, s->rss), &s->undo->next_image, e);
 	if (r < 0)
 		return r;
 	r = take_image(s, e);
@@ -281,7 +269,7 @@ static int take_and_pay(struct shepherd *s, struct err *e)
 	schedule_note_taken(&c->schedule, now, now - begun, s->rss);
 	if (r == 0)
 		log_debug("process %d: checkpoint of %.1f MB in %.1f ms", s->pid,
-			  (double)link_bytes_sent(c->last.file) / 1e6, (double)(now - begun) / 1e6);
+			  (double)link_bytes_sent(s->undo->image) / 1e6, (double)(now - begun) / 1e6);
 	return r;
 }
 
@@ -297,7 +285,7 @@ void checkpoint_take(struct shepherd *s)
 		c->schedule.not_before_ns = clock_mono_ns() + (e.code == -EAGAIN ? LOOK_NS : AFTER_FAILURE_NS);
 	}
 	(void)snprintf(c->failure, sizeof(c->failure), "%s", e.text);
-	link_free(take_ptr(c->next));
+	link_free(take_ptr(s->undo->next_image));
 	if (!undo_holds(s))
 		checkpoint_drop(s);
 	loop_remove(take_ptr(c->timer));

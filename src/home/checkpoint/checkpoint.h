@@ -3,21 +3,18 @@
 #ifndef GODWIT_HOME_CHECKPOINT_H
 #define GODWIT_HOME_CHECKPOINT_H
 
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 #include "schedule.h"
 
 /* What the process was when its image was taken. */
 struct checkpoint {
-	struct link *file; /* NULL: there is none */
 	uint64_t rss, cpu_us, cpu_sys_us;
 };
 
 /* Only this folder writes it. */
 struct checkpoints {
-	int (*say)(struct shepherd *s, struct buf *b); /* to godwitd */
 	struct schedule schedule;
 	struct checkpoint last; /* it holds as long as undo_holds() */
-	struct link *next; /* the file that is being written; NULL: none */
 	uint64_t expected_bytes; /* of the next file; 0: not known */
 	struct loop_watch *timer;
 	bool due; /* by the schedule */
@@ -33,8 +30,7 @@ struct checkpoints {
 	char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
 };
 
-struct checkpoints *checkpoints_new(struct undo *undo,
-				    int (*say)(struct shepherd *s, struct buf *b)); /* NULL: out of memory */
+struct checkpoints *checkpoints_new(struct undo *undo); /* NULL: out of memory */
 void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a child's */
 int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINTS */
 int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT */

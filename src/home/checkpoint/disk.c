@@ -9,22 +9,24 @@
 #include "checkpoint.h"
 #include "home/cache/cache.h"
 #include "home/core/deputy.h"
-#include "home/core/heartbeat.h"
-#include "home/core/link.h"
+#include "home/transport/heartbeat.h"
+#include "home/transport/link.h"
 #include "home/core/tty_notice.h"
 #include "home/loan/loans.h"
 #include "home/memory/unmapped.h"
 #include "home/move/leave.h"
-#include "home/move/next_host.h"
-#include "home/move/postcopy.h"
-#include "home/move/precopy.h"
+#include "home/host/next_host.h"
+#include "home/memory/postcopy.h"
+#include "home/memory/precopy.h"
 #include "home/move/relay.h"
 #include "home/move/retry.h"
-#include "home/move/spill.h"
 #include "home/signal/signals.h"
-#include "home/move/room.h"
-#include "home/task/threads.h"
+#include "home/host/room.h"
 #include "image_file.h"
+#include "home/core/home_request.h"
+#include "home/core/transfer.h"
+#include "home/move/spill_rounds.h"
+#include "home/signal/stop.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -49,19 +51,18 @@ void disk_replace_host(struct shepherd *s, struct link *file)
 	cache_let_go(s);
 	retry_forget(s);
 	if (!threads_signal_held(s))
-		retry_drop_wish(s);
+		retry_cancel_request(s);
 }
 
 static int freeze_guest(struct shepherd *s, struct err *e)
 {
-	struct checkpoints *c = s->checkpoints;
 	int r = spill_all(s, e);
 
 	if (r == 0)
 		r = shepherd_stop_guest(s, FREEZE_WHOLE, e);
 	if (r < 0)
 		return r;
-	r = image_file_receive(s, c->next, e);
+	r = image_file_receive(s, s->undo->next_image, e);
 	if (r < 0) {
 		shepherd_put_signals_back(s);
 		shepherd_resume_guest(s);
@@ -73,9 +74,9 @@ static int freeze_guest(struct shepherd *s, struct err *e)
 	if (r < 0)
 		deputy_lost(s, "the process makes no call");
 	undo_note_masks(s);
-	s->move_bytes = link_bytes_sent(c->next);
+	s->move_bytes = link_bytes_sent(s->undo->next_image);
 	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
-	disk_replace_host(s, take_ptr(c->next));
+	disk_replace_host(s, take_ptr(s->undo->next_image));
 	checkpoint_drop(s);
 	shepherd_resume_guest(s);
 	if (postcopy_drop(s) < 0)
@@ -85,15 +86,15 @@ static int freeze_guest(struct shepherd *s, struct err *e)
 
 int disk_freeze(struct shepherd *s, struct err *e)
 {
-	struct checkpoints *c = s->checkpoints;
 	int r = s->host[0] ? 0 : shepherd_may_leave(s, false, e);
 
 	if (r == 0)
-		r = image_file_open(s->directory, DISK_HALF, s->host[0] ? s->rss : s->facts.dirty_bytes, &c->next, e);
+		r = image_file_open(s->directory, DISK_HALF, s->host[0] ? s->rss : s->facts.dirty_bytes,
+				    &s->undo->next_image, e);
 	if (r == 0)
-		r = s->host[0] ? freeze_guest(s, e) : shepherd_leave_for_file(s, &c->next, e);
-	link_free(take_ptr(c->next));
-	c->untold = true;
+		r = s->host[0] ? freeze_guest(s, e) : shepherd_leave_for_file(s, &s->undo->next_image, e);
+	link_free(take_ptr(s->undo->next_image));
+	s->checkpoints->untold = true;
 	return r;
 }
 

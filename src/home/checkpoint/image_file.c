@@ -4,8 +4,9 @@
  * Promise: it leaves room on the disk for everybody else, and a signal that ends the process need not wait for it.
  */
 #include "image_file.h"
-#include "home/core/deputy.h"
 #include "home/move/relay.h"
+#include "home/core/fate.h"
+#include "home/transport/fatal_signal.h"
 
 #include <errno.h>
 #include <string.h>

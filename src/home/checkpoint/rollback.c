@@ -7,17 +7,20 @@
 #include "rollback.h"
 #include "checkpoint.h"
 #include "disk.h"
-#include "home/core/effects.h"
-#include "home/core/inputs.h"
+#include "home/undo/effects.h"
+#include "home/undo/inputs.h"
 #include "home/core/mailbox.h"
 #include "home/core/tty_notice.h"
 #include "home/loan/loans.h"
 #include "home/memory/mappings.h"
-#include "home/move/postcopy.h"
 #include "home/signal/signals.h"
-#include "home/move/room.h"
-#include "home/task/threads.h"
+#include "home/host/room.h"
 #include "safety.h"
+#include "home/call/stops.h"
+#include "snapshot.h"
+#include "home/core/transfer.h"
+#include "home/memory/empty.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -56,10 +59,10 @@ static int stop_all(struct shepherd *s, struct err *e)
 	s->stopped = NULL;
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
-	if (r == 0 && undo_holds(s) && !link_file_is_intact(s->checkpoints->last.file))
+	if (r == 0 && undo_holds(s) && !link_file_is_intact(s->undo->image))
 		r = err_set(e, -EIO, "its file in %s is damaged", s->directory);
-	undo_look(s);
-	undo_look_at_mappings(s);
+	snapshot_check(s);
+	undo_check_mappings(s);
 	inputs_check(s, INPUTS_ALL);
 	if (r == 0 && !undo_holds(s))
 		r = err_set(e, -ESTALE, "%s", safety_effect_words(s->undo->effect));
@@ -102,7 +105,7 @@ static int go_back(struct shepherd *s, struct err *e)
 	loans_forget(s);
 	r = put_signals_back(s);
 	if (r == 0)
-		r = undo_take_back(s, e);
+		r = snapshot_restore(s, e);
 	if (r < 0)
 		return r;
 	s->lets_signal_in = false;
@@ -110,7 +113,7 @@ static int go_back(struct shepherd *s, struct err *e)
 	s->cpu_us = last->cpu_us;
 	s->cpu_sys_us = last->cpu_sys_us;
 	room_guest_freezes(s);
-	disk_replace_host(s, take_ptr(s->checkpoints->last.file));
+	disk_replace_host(s, take_ptr(s->undo->image));
 	checkpoint_drop(s);
 	return empty_deputy(s, e);
 }

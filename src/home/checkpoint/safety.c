@@ -2,7 +2,8 @@
 /* Says whether the process is safe, and if not, why. Must not: name a file, as other users may ask. */
 #include "safety.h"
 #include "checkpoint.h"
-#include "home/move/spill.h"
+#include "home/spill/spill.h"
+#include "home/core/daemon.h"
 
 #include <stdio.h>
 
@@ -61,7 +62,7 @@ void safety_tell(struct shepherd *s)
 	struct wire_helper_safety m = {.safe = undo_holds(s),
 				       .answers = c->answers,
 				       .taken_ns = s->undo->taken_ns,
-				       .bytes = c->last.file ? link_bytes_sent(c->last.file) : 0,
+				       .bytes = s->undo->image ? link_bytes_sent(s->undo->image) : 0,
 				       .next_ns = c->schedule.percent ? c->next_ns : 0,
 				       .paid_ns = c->schedule.paid_ns};
 	_cleanup_(buf_release) struct buf b = {0};
@@ -72,7 +73,7 @@ void safety_tell(struct shepherd *s)
 	m.sentence = wire_str(text);
 	c->effect = s->undo->effect;
 	c->on_disk = shepherd_on_disk(s);
-	c->untold = c->heard && (wire_helper_safety_encode(&m, &b) < 0 || s->checkpoints->say(s, &b) < 0);
+	c->untold = c->heard && (wire_helper_safety_encode(&m, &b) < 0 || shepherd_say(s, &b) < 0);
 	c->answers &= c->untold;
 }
 
@@ -100,5 +101,5 @@ void safety_tell_went_back(struct shepherd *s, uint64_t repeated_ns, const char 
 	_cleanup_(buf_release) struct buf b = {0};
 
 	if (s->checkpoints->heard && wire_helper_went_back_encode(&m, &b) == 0)
-		(void)!s->checkpoints->say(s, &b); /* else its next figures say where it is */
+		(void)!shepherd_say(s, &b); /* else its next figures say where it is */
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * With UFFD_FEATURE_SIGBUS, a missing page fails every access: process_vm_readv(2) with EFAULT, /proc/PID/mem with EIO.
- * The protection ends with the last copy of the descriptor. It cannot cover private mappings of files.
- * Promise: the process moves all the same where the kernel refuses a step. Must not: cover the deputy's scratch memory.
+ * Makes the memory that has left the deputy unreadable. With UFFD_FEATURE_SIGBUS, a missing page fails every access:
+ * process_vm_readv(2) with EFAULT, /proc/PID/mem with EIO. The protection ends with the last copy of the descriptor.
+ * The protection cannot cover private mappings of files.
+ * Promise: the process still moves if the kernel refuses a step. Must not: cover the deputy's scratch memory.
  */
 #include "absent.h"
 #include "buffers.h"
@@ -18,7 +19,7 @@
 
 static int faults = -1;
 
-/* A container's filter usually refuses the call, and may kill for it. */
+/* A container's seccomp filter usually refuses userfaultfd(), and may kill the process for it. */
 static bool has_filter(pid_t pid)
 {
 	char mode[8];
@@ -43,7 +44,8 @@ int absent_prepare(struct deputy *d)
 	return tracee_syscall(&d->t, &ignored, SYS_close, (uint64_t)fd, 0, 0, 0, 0, 0);
 }
 
-/* The kernel may write the remaining time of an interrupted sleep to an address that it does not tell: restart.c. */
+/* The kernel may write the remaining time of an interrupted sleep to an address that it does not tell:
+ * call/restart.c. */
 static bool resumes_unknown_call(const struct shepherd *s)
 {
 	for (size_t i = 0; i < s->threads_n; i++) {

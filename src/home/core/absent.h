@@ -5,12 +5,13 @@
 
 #include "deputy.h"
 
-/* Has the deputy make a userfaultfd, and takes that from it. All its threads must be stopped, as it has one more
- * descriptor for a moment, and this one's signals blocked. Fails only if the deputy makes no calls. */
+/* Has the deputy create a userfaultfd, and takes the descriptor from it. All threads must be stopped, as the process
+ * has an extra descriptor for a moment, and this thread's signals must be blocked. Fails only if no call can be
+ * injected. */
 int absent_prepare(struct deputy *d) _must_check_;
 /* Call this before the memory is dropped, or a reader could map pages of zeros in between. */
 void absent_protect(const struct shepherd *s);
-void absent_fill(uint64_t at, uint64_t bytes); /* makes that range usable, for a call of the deputy */
-void absent_end(void); /* before pages come home, and in the shepherd of a child */
+void absent_fill(uint64_t at, uint64_t bytes); /* Makes the range usable for a call of the deputy. */
+void absent_end(void); /* Ends the protection, before pages come home and in the shepherd of a child. */
 
 #endif

@@ -1,25 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where the buffers of a guest's call lie in its deputy: in the mailbox, in scratch memory, or at the guest's own
+ * Places the buffers of a guest's call in its deputy: in the mailbox, in scratch memory, or at the guest's own
  * addresses.
- * Promise: the call's arguments point to them. Must not: make the call, or answer it.
+ * Promise: the call's arguments point to the buffers. Must not: make the call, or answer it.
  */
 #include "buffers.h"
 #include "absent.h"
 #include "mailbox.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 
 #define SCRATCH_MIN ((uint64_t)256 << 10)
-/* Where it lies if it can: far from where the guest's kernel puts what the guest maps. */
+/* Scratch memory lies here if possible, far from where the host's kernel puts the guest's mappings. */
 #define SCRATCH_AT 0x200000000000ULL
 #define SCRATCH_SLOT ((uint64_t)64 << 20)
 #define SCRATCH_SLOTS 1024
 
-/* The deputy uses the guest's own address for it, which the process has at home too. */
+/* Returns the argument that the kernel keeps a pointer to. The deputy uses the guest's address for it, which the
+ * process also has at home. */
 static const struct sysc_kept *kept_pointer_of(const struct deputy *d)
 {
 	return sysc_kept(d->call.m.nr);
@@ -95,7 +97,7 @@ int buffers_drop(struct deputy *d)
 	return at ? tracee_syscall(&d->t, &v, SYS_munmap, at, d->scratch_size + IMAGE_PAGE, 0, 0, 0, 0) : 0;
 }
 
-/* A process that may not map much more (RLIMIT_AS) gets just what it needs, or -ENOMEM. */
+/* A process that is close to RLIMIT_AS gets just what it needs, or -ENOMEM. */
 static int grow_scratch(struct deputy *d, uint64_t size)
 {
 	uint64_t least = (size + IMAGE_PAGE - 1) & ~(IMAGE_PAGE - 1);
@@ -129,7 +131,7 @@ int buffers_aside(struct deputy *d, uint64_t *ret)
 	return r;
 }
 
-/* The guest may have unmapped it, and have other memory there now. */
+/* The guest may have unmapped a shared mapping, and have other memory there now. */
 static bool is_shared(const struct image_maps *maps, uint64_t start, uint64_t end)
 {
 	for (size_t i = maps_above(maps->v, maps->n, sizeof(*maps->v), start); i < maps->n && maps->v[i].start < end;
@@ -140,13 +142,13 @@ static bool is_shared(const struct image_maps *maps, uint64_t start, uint64_t en
 	return false;
 }
 
-/* False: the deputy may not write there. Its mappings are those that the process had when it left. */
+/* Returns false if the deputy may not write there. Its mappings are those that the process had when it left. */
 static bool place_at_home(struct deputy *d, const struct sysc_kept *p)
 {
 	uint64_t guest = d->call.m.args[p->arg], len = kept_bytes(d, p), at = d->call.args[p->arg] - d->scratch;
 	uint8_t old[16];
 
-	if (guest && !len) /* poll() for nothing, whose restart block is known by this pointer all the same */
+	if (guest && !len) /* A poll() without descriptors still has a restart block that is known by this pointer. */
 		d->call.args[p->arg] = guest;
 	if (!guest || d->call.args[p->arg] == guest)
 		return true;
@@ -187,7 +189,7 @@ static int grow_local(struct deputy *d, size_t size)
 /* A restart block keeps its pointers for a call that is injected later. */
 static bool fits_mailbox(const struct deputy *d, ssize_t size)
 {
-	return (size_t)size <= MAILBOX_ROOM && sysc_row(d->call.m.nr)->restart != SYSC_RESTART_BLOCK;
+	return (size_t)size <= MAILBOX_BUFFER_BYTES && sysc_row(d->call.m.nr)->restart != SYSC_RESTART_BLOCK;
 }
 
 int buffers_place(struct deputy *d)
@@ -207,7 +209,7 @@ int buffers_place(struct deputy *d)
 	if (size <= 0 || image < 0)
 		return size < 0 || image < 0 ? -EPROTO : 0;
 	if (d->call.by_mail && fits_mailbox(d, size))
-		room = mailbox_room(d, &d->call.base);
+		room = mailbox_buffer(d, &d->call.base);
 	else if ((uint64_t)size > d->scratch_size)
 		r = grow_scratch(d, (uint64_t)size);
 	if (!room)
@@ -225,19 +227,22 @@ int buffers_place(struct deputy *d)
 	if (room)
 		return 0;
 	d->call.in_place = kept && place_at_home(d, kept);
-	r = (d->call.in_place && kept->in) || !image ? 0 : tracee_write(&d->t, d->scratch, d->local, d->image_size);
-	return r == -EFAULT ? -ENOMEM : r; /* its control group is full, and the kernel may kill nobody there */
+	if (!image || (d->call.in_place && kept->in))
+		return 0;
+	r = tracee_write(&d->t, d->scratch, d->local, d->image_size);
+	/* EFAULT means that the process's control group is full, and that the kernel may kill no process in it. */
+	return r == -EFAULT ? -ENOMEM : r;
 }
 
-/* Reads a piece of what sysc_place() laid out, from wherever it really lies. */
+/* Reads a piece of what sysc_place() has laid out, from the place where it really lies. */
 static int read_placed(void *ctx, size_t off, void *p, size_t n)
 {
 	struct deputy *d = ctx;
 	const struct sysc_kept *kept = d->call.in_place ? kept_pointer_of(d) : NULL;
 	uint64_t addr = d->call.base + off, at = 0;
-	const uint8_t *room = d->place ? mailbox_room(d, &at) : NULL;
+	const uint8_t *room = d->place ? mailbox_buffer(d, &at) : NULL;
 
-	if (room && at == d->call.base && off <= MAILBOX_ROOM && n <= MAILBOX_ROOM - off) {
+	if (room && at == d->call.base && off <= MAILBOX_BUFFER_BYTES && n <= MAILBOX_BUFFER_BYTES - off) {
 		memcpy(p, room + off, n);
 		return 0;
 	}
@@ -257,6 +262,7 @@ bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n)
 {
 	uint64_t at = d->call.placed[arg] - d->call.base;
 
+	assert(arg < ARRAY_SIZE(d->call.placed));
 	if (!d->call.m.args[arg] || !d->call.m.segments.len || at > d->image_size || n > d->image_size - at)
 		return false;
 	memcpy(p, d->local + at, n);
@@ -273,7 +279,7 @@ const char *buffers_string(const struct deputy *d, unsigned arg)
 	return (const char *)d->local + at;
 }
 
-bool buffers_have_room(const struct deputy *d)
+bool buffers_fit(const struct deputy *d)
 {
 	struct wire_bytes seg = d->call.m.segments;
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;

@@ -5,24 +5,29 @@
 
 #include "deputy.h"
 
-bool buffers_have_room(const struct deputy *d); /* more is had only while the deputy stands */
-int buffers_place(struct deputy *d) _must_check_; /* lays the request out in the deputy's memory; -ENOMEM */
-int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* appends what the call has written to d->answer */
-/* Copies the first n bytes of an argument, as the guest has sent them. False: it has sent none. */
+/* Returns true if the buffers fit without stopping the deputy for more memory. */
+bool buffers_fit(const struct deputy *d);
+/* Lays the request out in the deputy's memory. Fails with -ENOMEM if the deputy cannot have enough. */
+int buffers_place(struct deputy *d) _must_check_;
+int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* Appends what the call has written to d->answer. */
+/* Copies the first n bytes of an argument, as the guest has sent them. Returns false if it has not sent them. */
 bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n);
-const char *buffers_string(const struct deputy *d, unsigned arg); /* The same for a string; nullptr: there is none. */
-/* Does a restart block that the same call has left with these arguments point to them? */
+/* Returns a string argument as the guest has sent it, or nullptr. */
+const char *buffers_string(const struct deputy *d, unsigned arg);
+/* Returns true if a restart block that the same call has left with `args` points to the present buffers. */
 bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
-/* What the call that the deputy is in uses at the guest's own address. False: nothing. */
+/* Finds the range that the running call uses at the guest's own address. Returns false if there is none. */
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end);
-/* Memory of the deputy for a question of ours, a page; what a call has left in its own is not touched. */
+/* Finds a page of the deputy for the shepherd's own calls. The buffers of the guest's call are not touched. */
 int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
-bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v); /* of any deputy, and nothing else */
+/* Returns true if v is exactly the scratch memory of a deputy. */
+bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v);
 bool buffers_overlap_scratch(const struct shepherd *s, uint64_t start, uint64_t end);
-/* Before the guest's own memory takes [start, end) in the deputy: does a call need scratch memory there? If none does,
- * it is forgotten, and the next call gets it somewhere else. */
+/* These two are used before the guest's memory takes [start, end) in the deputy. If no call needs scratch memory there,
+ * that memory is forgotten, and the next call maps it elsewhere. */
 bool buffers_scratch_is_used(const struct shepherd *s, uint64_t start, uint64_t end);
 void buffers_forget_scratch(struct shepherd *s, uint64_t start, uint64_t end);
-int buffers_drop(struct deputy *d) _must_check_; /* its scratch memory; it stands, with all signals blocked */
+/* Unmaps the scratch memory. The deputy is stopped, with all signals blocked. */
+int buffers_drop(struct deputy *d) _must_check_;
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * In a user namespace of its own, a process sees other ids than we do: user_namespaces(7).
- * Promise: an id is the one that the kernel would tell the process, or none is given. Must not: keep a map that is
- * yet to be written.
+ * Translates ids. In its own user namespace, a process sees other ids than the shepherd: user_namespaces(7).
+ * Promise: an id is the one that the kernel would tell the process, or none is given. Must not: keep a map that is yet
+ * to be written.
  *
- * A process comes home for unshare() and setns(), and a map is written only once. So one look is enough.
+ * A process comes home for unshare() and setns(), and a map is written only once. So each map is read only once.
  *
  * If a map is empty or has more than RANGES lines, each stat() is a trip, no file is direct, and the guest comes home
  * to read its /proc/PID/status.
@@ -20,24 +20,24 @@
 
 #include "base/file.h"
 
-#define RANGES 8 /* the tools for containers write up to three */
+#define RANGES 8 /* Container tools write up to three ranges. */
 
 struct id_map {
 	struct id_range {
 		uint32_t inside, outside, count;
 	} v[RANGES];
 	size_t n;
-	uint32_t overflow; /* stands for any id that is not mapped */
+	uint32_t overflow; /* This id replaces any that is not mapped. */
 };
 
-struct owners {
+struct idmap {
 	enum { OWNERS_UNKNOWN, OWNERS_SAME, OWNERS_MAPPED } state;
 	struct id_map uids, gids;
 };
 
-struct owners *idmap_new(void)
+struct idmap *idmap_new(void)
 {
-	return calloc(1, sizeof(struct owners));
+	return calloc(1, sizeof(struct idmap));
 }
 
 bool idmap_are_ours(pid_t pid)
@@ -46,11 +46,11 @@ bool idmap_are_ours(pid_t pid)
 	const char *path = proc_path(pid, "ns/user");
 
 	if (stat("/proc/self/ns/user", &ours) < 0)
-		return errno == ENOENT; /* a kernel without */
+		return errno == ENOENT; /* The kernel has no user namespaces. */
 	return stat(path, &its) == 0 && its.st_ino == ours.st_ino;
 }
 
-/* kind: "uid" or "gid" */
+/* `kind` is "uid" or "gid". */
 static bool read_map(pid_t pid, const char *kind, struct id_map *ret)
 {
 	char path[40], text[(RANGES + 1) * 34];
@@ -76,7 +76,7 @@ static bool read_map(pid_t pid, const char *kind, struct id_map *ret)
 
 bool idmap_are_known(const struct shepherd *s)
 {
-	struct owners *o = s->owners;
+	struct idmap *o = s->idmap;
 
 	if (o->state != OWNERS_UNKNOWN)
 		return true;
@@ -96,7 +96,7 @@ static uint32_t map_id(const struct id_map *m, uint32_t id)
 	return m->overflow;
 }
 
-/* We see the overflow id both for its real owner and for ids that nobody has mapped, as on an id-mapped mount. */
+/* The shepherd sees the overflow id both for its real owner and for unmapped ids, as on an id-mapped mount. */
 static bool is_ambiguous(const struct id_map *m, uint32_t id)
 {
 	return id == m->overflow && map_id(m, id) != id;
@@ -104,7 +104,7 @@ static bool is_ambiguous(const struct id_map *m, uint32_t id)
 
 bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid)
 {
-	const struct owners *o = s->owners;
+	const struct idmap *o = s->idmap;
 
 	if (!idmap_are_known(s))
 		return false;
@@ -117,7 +117,7 @@ bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid)
 	return true;
 }
 
-static const struct id_map *map_of_line(const struct owners *o, const char *line)
+static const struct id_map *map_of_line(const struct idmap *o, const char *line)
 {
 	if (strncmp(line, "Uid:", 4) == 0)
 		return &o->uids;
@@ -132,12 +132,12 @@ int idmap_map_status(const struct shepherd *s, char **text)
 
 	if (!idmap_are_known(s))
 		return -EOPNOTSUPP;
-	if (s->owners->state == OWNERS_SAME)
+	if (s->idmap->state == OWNERS_SAME)
 		return 0;
 	buf_init(&out, 0);
 	for (char *p = *text; r == 0 && *p;) {
 		if (p == *text || p[-1] == '\n')
-			m = map_of_line(s->owners, p);
+			m = map_of_line(s->idmap, p);
 		if (m && *p >= '0' && *p <= '9')
 			r = buf_printf(&out, "%" PRIu32, map_id(m, (uint32_t)strtoul(p, &p, 10)));
 		else

@@ -5,12 +5,13 @@
 
 #include "shepherd.h"
 
-struct owners *idmap_new(void);
-bool idmap_are_ours(pid_t pid); /* it has our user namespace */
-bool idmap_are_known(const struct shepherd *s); /* else idmap_map() fails */
-/* Replaces the ids that we see by the process's. False: they cannot be told, and are as they were. */
+struct idmap *idmap_new(void);
+bool idmap_are_ours(pid_t pid); /* Returns true if the process shares the shepherd's user namespace. */
+bool idmap_are_known(const struct shepherd *s); /* Returns false if idmap_map() would fail for lack of a map. */
+/* Replaces the ids that the shepherd sees by the process's. Returns false, and changes nothing, if they are not
+ * known. */
 bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid) _must_check_;
-/* The same in the text of /proc/PID/status, which may be replaced by a new one. */
+/* Does the same in the text of /proc/PID/status. *text may be freed and replaced. */
 int idmap_map_status(const struct shepherd *s, char **text) _must_check_;
 
 #endif

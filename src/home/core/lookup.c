@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A call by the deputy costs twenty times as much as one of our own, so we look at directories for it.
- * Promise: nothing here takes entries from a descriptor unless it says so. Must not: be used on a file system for
- * which file_leases_tell_all() is false, but for lookup_at(): others may ask a server, or change behind their ctime.
+ * A call by the deputy costs twenty times as much as one by the shepherd, so the shepherd reads directories for it.
+ * Promise: no function here consumes entries of a descriptor unless it says so. Must not: be used on a file system for
+ * which file_leases_tell_all() is false, except for lookup_at(). Such file systems may ask a server, or change without
+ * a new ctime.
  */
 #include "lookup.h"
 
@@ -28,15 +29,16 @@ bool lookup_is_open(int fd)
 	return faccessat(fd, ".", X_OK, AT_EACCESS) == 0;
 }
 
-/* Files get their times from the coarse clock, some in whole seconds: two changes within one tick look like one. */
+/* File times come from the coarse clock, some in whole seconds. So two changes within one tick look like one. */
 bool lookup_settled(int fd, struct statx *ret)
 {
 	struct timespec now;
 
 	if (clock_gettime(CLOCK_REALTIME_COARSE, &now) < 0 || !lookup_at(fd, "", STATX_BASIC_STATS, ret))
 		return false;
-	return ret->stx_ctime.tv_sec < now.tv_sec ||
-	       (ret->stx_ctime.tv_sec == now.tv_sec && ret->stx_ctime.tv_nsec && ret->stx_ctime.tv_nsec < now.tv_nsec);
+	if (ret->stx_ctime.tv_sec != now.tv_sec)
+		return ret->stx_ctime.tv_sec < now.tv_sec;
+	return ret->stx_ctime.tv_nsec && ret->stx_ctime.tv_nsec < now.tv_nsec;
 }
 
 bool lookup_notes_reading(int fd, bool directory, bool due)

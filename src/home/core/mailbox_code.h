@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The code by which a deputy makes the calls that it finds in its mailbox, and that mailbox; for mailbox.c. */
+/* The layout of a mailbox slot, and the code by which a deputy makes the calls in it. */
 #ifndef GODWIT_HOME_MAILBOX_CODE_H
 #define GODWIT_HOME_MAILBOX_CODE_H
 
 #include "regs.h"
 
-#define MAILBOX_ROWS 63 /* a slot fills a page */
-#define MAILBOX_POSTED 1 /* of `state`; 0: all calls are made */
-#define MAILBOX_END (-1) /* in the place of a row's number: there are no more */
-#define MAILBOX_MADE (-2) /* the same: its result is there */
+#define MAILBOX_ROWS 63 /* With this many rows, a slot fills a page. */
+#define MAILBOX_POSTED 1 /* This is a value of `state`; 0 means that all calls are made. */
+#define MAILBOX_END (-1) /* This replaces a call's number after the last row. */
+#define MAILBOX_MADE (-2) /* This replaces a call's number once its result is stored. */
 
 struct mailbox_row {
 	int64_t nr;
@@ -16,23 +16,25 @@ struct mailbox_row {
 	int64_t result;
 };
 
-/* mailbox_code.S knows where these are. */
+/* mailbox_code.S depends on the offsets of these fields. */
 struct mailbox_slot {
-	_Atomic uint32_t state; /* a futex. Who changes it releases the rows, and the other acquires them */
-	int32_t pid, signal; /* who is told that all calls are made, and by what */
-	int32_t told; /* the result of that kill() */
-	uint64_t own[6]; /* for the calls' buffers */
+	/* This is a futex. The side that changes it releases the rows, and the other acquires them. */
+	_Atomic uint32_t state;
+	int32_t pid, signal; /* This process gets this signal when all calls are made. */
+	int32_t told; /* This is the result of that kill(). */
+	uint64_t own[6]; /* The shepherd's own rows have their buffers here. */
 	struct mailbox_row rows[MAILBOX_ROWS];
 };
 
 extern const uint8_t mailbox_code[];
-/* Offsets in it: the `syscall` instruction of the rows; behind the store of its result; the end. */
+/* Offsets in mailbox_code: the rows' `syscall` instruction, the one after the store of its result, and the end. */
 extern const struct mailbox_marks {
 	uint16_t call, stored, end;
 } mailbox_marks;
 
-void mailbox_regs(struct regs *r, uint64_t code, uint64_t slot); /* a task is to run it */
-/* The address of the row that a task is at, if it stands between mailbox_marks.call and mailbox_marks.stored. */
+void mailbox_regs(struct regs *r, uint64_t code, uint64_t slot); /* Sets registers with which a task runs that code. */
+/* Returns the address of the current row of a task that is stopped between mailbox_marks.call and
+ * mailbox_marks.stored. */
 uint64_t mailbox_row_at(const struct regs *r);
 
 #endif

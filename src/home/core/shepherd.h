@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The shepherd: looks after one process of this node that is away, or about to leave. Shared state of its files.
+ * The shepherd looks after one process of this node that is away, or about to leave. This is the state that its files
+ * share.
  *
- * DOC: Theory of Operation. The shepherd seizes the process, sends its user context to an agent (move/leave.c) and
- * turns it into the deputy (deputy.c): the same task, without its memory, that sleeps in pause() with its own signal
- * mask. Calls of the guest come over the link and are run by the deputy (calls.c); pages of files are read from its
- * mappings (memory/file_pages.c), to which those are added that the guest makes (memory/map.c). When a signal wants to
- * be delivered, when the guest needs home, or when godwitd says so, the image comes back into the deputy
- * (move/comehome.c), or goes on to another host (move/relay.c). A program that the guest executes begins at home,
- * without an image (task/exec.c). Each event of the deputy is a stop that only this program sees. Must not: drop the
- * deputy's memory before STARTED; let the deputy run with registers that are not its own; keep a process whose link is
- * lost, unless it goes back to a checkpoint (checkpoint/rollback.c).
+ * DOC: Theory of Operation. The shepherd seizes the process, and sends its user context to an agent (move/leave.c). The
+ * process becomes the deputy (deputy.c): the same task without its memory, asleep in pause() with its own signal mask.
+ * The guest's calls arrive over the link, and the deputy runs them (call/calls.c). Pages of files are read from the
+ * deputy's mappings (memory/file_pages.c), to which the guest's new mappings are added (memory/map.c).
+ *
+ * The image comes back into the deputy (move/comehome.c) for a signal that only home can deliver, when the guest needs
+ * home, or when godwitd orders it. It may also go on to another host (move/relay.c). A program that the guest executes
+ * starts at home, without an image (task/exec.c). Each event of the deputy is a ptrace stop that only the shepherd
+ * sees.
+ *
+ * Must not: drop the deputy's memory before STARTED; let the deputy run with registers that are not its own; keep a
+ * process whose link is lost, unless it goes back to a checkpoint (checkpoint/rollback.c).
  */
 #ifndef GODWIT_HOME_SHEPHERD_H
 #define GODWIT_HOME_SHEPHERD_H
@@ -27,31 +31,32 @@
 #include "link/link.h"
 #include "syscalls/syscalls.h"
 
-/* Decides what the host may send: messages.c
+/*
+ * The state decides what the host may send: host/messages.c.
  *
- *          FREEZE               the image has gone on, or RESUME
- *   RUNS ----------> MOVES ---------------------------------------> RUNS
- *   any of them ---> ENDS: the process has ended, is lost, or has begun a program at home; end.c
+ *           FREEZE               the image has gone on, or RESUME
+ *    RUNS ----------> MOVES ---------------------------------------> RUNS
+ *    any of them ---> ENDS: the process has ended, is lost, or has started a program at home; end.c
  */
 enum shepherd_state {
-	SHEPHERD_RUNS, /* so does the process, at home or on its host */
-	SHEPHERD_MOVES, /* the host's image is on its way, or about to be */
+	SHEPHERD_RUNS, /* The process runs, at home or on its host. */
+	SHEPHERD_MOVES, /* The host's image is on its way, or about to be. */
 	SHEPHERD_ENDS,
 	SHEPHERD_STATE__MAX
 };
 
-/* A file that is lent, as it was just now: from loan/ for cache/. */
+/* The attributes that a lent file had just now. The loans pass them to the cache. */
 struct described {
-	int fd; /* the guest's; -1: there is none */
-	int own; /* ours, by which it can be looked at again; -1: none. Not owned */
+	int fd; /* This is the guest's descriptor, or -1 without such a file. */
+	int own; /* The shepherd can examine the file again by this descriptor, or -1. It is not owned. */
 	struct stat st;
 };
 
-struct shepherd_counts { /* per call number */
+struct shepherd_counts { /* There is one of these for each call number. */
 	uint64_t forwarded, brought_home;
 };
 
-/* What several parts use. Each part keeps the rest behind a pointer, in its own file or header. */
+/* The state that several parts use. Each part keeps the rest behind a pointer, in its own file or header. */
 struct shepherd {
 	struct loop *loop;
 	const char *run_dir;
@@ -59,53 +64,56 @@ struct shepherd {
 
 	pid_t pid;
 	uint64_t start_time;
-	unsigned options; /* enum run_option */
-	struct deputy **threads; /* [0] is the main thread; none while the process is at home and free */
+	unsigned options; /* These are bits of enum run_option. */
+	/* The main thread is first. The list is empty while the process is at home and untraced. */
+	struct deputy **threads;
 	size_t threads_n;
-	struct deputy *stopped; /* has done so while it was waited for, and is to be looked at next; or NULL */
-	bool news; /* a deputy has stopped, and it is to be found out which */
-	bool mail; /* a deputy may have made the call that was posted to it */
+	struct deputy *stopped; /* This deputy has stopped while it was waited for, and is handled next; or NULL. */
+	bool stop_pending; /* A deputy has stopped, and polling will tell which. */
+	bool mail; /* A deputy may have made the call that was posted to it. */
 	struct inspect facts;
-	bool guarded; /* it had guarded pages when it left: src/image/guards.h */
-	/* At the last departure, or when the deputy last mapped or unmapped a file. Numbers of files hold for life. */
+	bool guarded; /* The process had guard pages when it left: src/image/guards.h. */
+	/* The mappings at the last departure, or when the deputy last mapped or unmapped a file. Files keep their
+	 * numbers. */
 	struct image_maps maps;
-	struct image_head head; /* at the last departure; `stopped`: as the host was told last */
+	struct image_head head; /* This is from the last departure, but `stopped` is what the host was told last. */
 
-	char host[65]; /* "" = at home; else the threads are deputies */
-	char address[65]; /* of the host, where its daemon listens */
-	bool address_in_doubt; /* the link has needed another connection, which the host may have opened */
+	char host[65]; /* This is empty at home. Otherwise the threads are deputies. */
+	char address[65]; /* The host's daemon listens at this address. */
+	bool address_in_doubt; /* The link has needed another connection, which the host may have opened. */
 	uint16_t port;
-	struct link *link; /* to the present host, NULL at home */
+	struct link *link; /* This leads to the present host, and is NULL at home. */
 	struct loop_watch *link_watch;
 	uint64_t heard_ns;
-	bool relaxed; /* prompt_hurry() */
-	uint8_t page_buffer[256 * IMAGE_PAGE]; /* for the pages of one message */
+	bool relaxed; /* prompt_hurry() keeps its state here. */
+	uint8_t page_buffer[256 * IMAGE_PAGE]; /* This holds the pages of one message. */
 
-	struct shepherd_child *children; /* that are being born: task/fork.h */
-	unsigned lent; /* so many children still have the process's memory, which cannot move until they leave it */
-	bool shares; /* the process is such a child itself */
+	struct shepherd_child *children; /* These children still depend on this shepherd: child.h. */
+	unsigned lent; /* This many children still use the process's memory, which cannot move until they release it. */
+	bool shares; /* The process is itself such a child. */
 
-	bool lets_signal_in; /* in a move: a call has let a signal in, or raised one, that comes before its return */
-	uint64_t frozen_ns; /* when the last freeze began */
-	uint64_t freeze_ns; /* how long it took */
+	/* During a move, a call has unblocked or raised a signal that must act before the call returns. */
+	bool lets_signal_in;
+	uint64_t frozen_ns; /* The last freeze started at this time. */
+	uint64_t freeze_ns; /* The last freeze took this long. */
 	uint64_t move_bytes;
 
-	/* Figures for godwitd */
+	/* These figures go to godwitd. */
 	uint64_t calls, bytes_in, bytes_out, rss;
-	uint64_t cpu_us, cpu_sys_us; /* used on hosts, also under earlier shepherds */
+	uint64_t cpu_us, cpu_sys_us; /* The process has used this time on hosts, also under earlier shepherds. */
 	struct shepherd_counts counts[512];
-	bool status_due; /* they have changed */
-	bool trace; /* it wants a line for each call */
+	bool status_due; /* The figures have changed since the last report. */
+	bool trace; /* godwitd wants a line for each call. */
 
-	struct alone *alone;
-	struct birth *birth;
+	struct exclusive_shm *shm;
+	struct fork_state *forked;
 	struct cache *cache;
 	struct checkpoints *checkpoints;
 	struct coarse *coarse;
 	struct ending *ending;
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
-	struct late_error *late_errors; /* NULL: none */
+	struct late_error *late_errors; /* This is NULL without such errors. */
 	struct leases *leases;
 	struct loans *loans;
 	struct mailbox *mailbox;
@@ -120,16 +128,17 @@ struct shepherd {
 	struct retry *retry;
 	struct shared_objects *objects;
 	struct served *served;
+	struct signal_loan *signal_loan;
 	struct signals *signals;
 	struct spare *spares;
 	struct per_cpu *per_cpu;
-	struct twins *twins;
-	struct owners *owners;
+	struct dedup *dedup;
+	struct idmap *idmap;
 	struct spill *spill;
-	char directory[256]; /* for checkpoints and spilled pages */
+	char directory[256]; /* Checkpoints and spilled pages are stored here. */
 	struct undo *undo;
 	struct unmapped *unmapped;
-	struct wish *wish; /* to come home: step.h */
+	struct home_request *request;
 };
 
 static inline bool shepherd_moves(const struct shepherd *s)
@@ -137,7 +146,7 @@ static inline bool shepherd_moves(const struct shepherd *s)
 	return s->state == SHEPHERD_MOVES;
 }
 
-/* Then s->link leads to the file with its image: checkpoint/disk.c. */
+/* On disk, s->link leads to the file with the process's image: checkpoint/disk.c. */
 static inline bool shepherd_on_disk(const struct shepherd *s)
 {
 	return strcmp(s->host, HOST_DISK) == 0;
@@ -147,11 +156,5 @@ static inline enum sysc_meaning call_is(const struct wire_call *m)
 {
 	return sysc_is(m->nr, m->args);
 }
-
-/* main.c */
-int shepherd_begin(struct shepherd *s) _must_check_; /* signals, in a new loop */
-/* Leaves all functions that were entered, for the outermost one. That runs the loop again, or end_run() in
- * SHEPHERD_ENDS. */
-[[noreturn]] void shepherd_unwind(void);
 
 #endif

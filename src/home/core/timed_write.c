@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A timer ends the write, as RWF_NOWAIT does not work on terminals, nor on all pipes.
- * Promise: it returns in time. Must not: leave the timer running.
+ * A timer interrupts the write, as RWF_NOWAIT works neither on terminals nor on all pipes.
+ * Promise: the write returns in time. Must not: leave the timer running.
  */
 #include "timed_write.h"
 
@@ -14,7 +14,7 @@
 
 static void on_alarm(int signo)
 {
-	(void)signo; /* the write ends */
+	(void)signo; /* The signal only has to interrupt the write. */
 }
 
 ssize_t timed_write(int fd, const void *p, size_t n, uint64_t ns)
@@ -23,7 +23,8 @@ ssize_t timed_write(int fd, const void *p, size_t n, uint64_t ns)
 	ssize_t wrote;
 
 	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, NULL); /* the first may come before the write */
+	/* The timer repeats, as its first signal may come before the write. */
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, NULL);
 	wrote = write(fd, p, n);
 	wrote = wrote < 0 ? -errno : wrote;
 	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);

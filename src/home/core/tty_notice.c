@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A line for who looks at the process's terminal.
- * Promise: it takes a second at most, also where the terminal is stopped; what is in it sends no control sequence. Must
+ * Writes a notice for the user at the process's terminal.
+ * Promise: that takes a second at most, even if the terminal is stopped, and the text sends no control sequence. Must
  * not: write to a file or a pipe, which belongs to the program alone, unless the process is lost.
  */
 #include "tty_notice.h"
 #include "timed_write.h"
-#include "undo.h"
 
 #include <poll.h>
 #include <stdarg.h>
@@ -21,19 +20,23 @@
 
 #define ANCESTORS_MAX 16
 
-/* The descriptor itself: who has become another user may not open the terminal again. device 0: any terminal. */
+/* Copies the descriptor itself, as a process that has changed its user may not open the terminal again. A `device` of 0
+ * accepts any terminal. */
 static int copy_terminal(pid_t pid, int number, dev_t device)
 {
-	mode_t type = proc_fd_type(pid, number); /* to close the copy of a file may take long */
+	mode_t type = proc_fd_type(pid, number); /* Closing the copy of a regular file may take long. */
 	_cleanup_close_ int fd = type == S_IFCHR || (!type && !device) ? proc_copy_fd(pid, number) : -1;
 	struct stat st;
 
-	if (fd < 0 || !isatty(fd) || (device && (fstat(fd, &st) < 0 || st.st_rdev != device)))
+	if (fd < 0 || !isatty(fd))
+		return -1;
+	if (device && (fstat(fd, &st) < 0 || st.st_rdev != device))
 		return -1;
 	return proc_fd_is_read_only(pid, number) ? -1 : take_fd(&fd);
 }
 
-/* Its standard error, or else its controlling terminal, as it or an ancestor in its session has that open. */
+/* Finds the process's standard error, or else its controlling terminal, if it or an ancestor in its session has that
+ * open. */
 static int find_terminal(pid_t pid)
 {
 	int fd = copy_terminal(pid, STDERR_FILENO, 0);
@@ -96,14 +99,14 @@ void tty_notice_lost(const struct shepherd *s, const char *why)
 {
 	struct proc_stat st, parent;
 
-	/* `godwit run --retry` tells it by itself. */
+	/* `godwit run --retry` reports the loss by itself. */
 	if (proc_read_stat(s->pid, &st) == 0 && proc_read_stat(st.ppid, &parent) == 0 && !strcmp(parent.comm, "godwit"))
 		return;
 	write_loss(s->pid, "%s (process %d) was lost with %s: %s. `godwit run --retry 3` begins such a program again.",
 		   s->facts.comm, s->pid, s->host, why);
 }
 
-void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t patience_ns)
+void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t patience_ns, bool has_checkpoint)
 {
 	char silent[CLOCK_WORDS_MAX], patience[CLOCK_WORDS_MAX];
 
@@ -113,7 +116,7 @@ void tty_notice_silent(const struct shepherd *s, uint64_t silent_ns, uint64_t pa
 	    "%s. Check that machine and the network. If it is gone for good, `sudo godwit node forget %s` "
 	    "ends the wait.",
 	    s->host, s->facts.comm, s->pid, clock_words(silent, silent_ns), clock_words(patience, patience_ns),
-	    undo_holds(s) ? "goes back to its checkpoint" : "is lost", s->host);
+	    has_checkpoint ? "goes back to its checkpoint" : "is lost", s->host);
 }
 
 void tty_notice_heard_again(const struct shepherd *s)

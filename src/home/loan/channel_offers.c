@@ -7,7 +7,7 @@
  */
 #include "channel.h"
 #include "direct.h"
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 #include "peers.h"
 
 #include <errno.h>
@@ -166,8 +166,8 @@ static int note_result(struct deputy *d, int64_t ret)
 	struct usage *u = call_is(m) == SYSC_IS_MAKE && ret >= 0 ? usage_of(s, (int)ret) : NULL;
 
 	if (u)
-		*u = (struct usage){.owner = d->call.begun_ns > s->loans->channels->offers->spread_ns ? OWNER_GUEST
-												      : OWNER_UNKNOWN};
+		*u = (struct usage){
+		    .owner = d->call.started_ns > s->loans->channels->offers->spread_ns ? OWNER_GUEST : OWNER_UNKNOWN};
 	if ((x.reads || x.writes) && (ret > 0 || ret == -EAGAIN))
 		note_trip(s, (int)m->args[0], x.writes ? (uint64_t)MAX(ret, 0) : 0);
 	return call_is(m) == SYSC_IS_OPEN && ret >= 0 ? recall_doubled(s, (int)ret) : 0;
@@ -251,19 +251,19 @@ static bool find_owners(struct shepherd *s, const struct descriptors *own)
 
 /* What others have is looked for again each time, as they may be children that have ended by now. */
 static enum sharers_answer others_have(struct shepherd *s, const struct descriptors *own, const struct descriptor *x,
-				       uint64_t begun_ns)
+				       uint64_t started_ns)
 {
 	struct offers *all = s->loans->channels->offers;
 	int owner = all->v[x->fd].owner;
 	bool stale = owner == OWNER_OTHERS || (owner == OWNER_WAITERS && !idle_ancestors_sleep(&all->waiters));
 
-	if ((!knows_owner(all, x) || stale) && all->searched_ns < begun_ns && !find_owners(s, own))
+	if ((!knows_owner(all, x) || stale) && all->searched_ns < started_ns && !find_owners(s, own))
 		return SHARERS_LATER;
 	return all->v[x->fd].owner == OWNER_OTHERS ? SHARERS_SOME : SHARERS_NONE;
 }
 
 static enum sharers_answer others_have_set(struct shepherd *s, const struct descriptors *own, int set,
-					   uint64_t begun_ns)
+					   uint64_t started_ns)
 {
 	const struct descriptor *found = NULL;
 
@@ -277,7 +277,7 @@ static enum sharers_answer others_have_set(struct shepherd *s, const struct desc
 		if (own->entries[i].entry.fd == set)
 			return SHARERS_SOME;
 	}
-	return found ? others_have(s, own, found, begun_ns) : SHARERS_SOME;
+	return found ? others_have(s, own, found, started_ns) : SHARERS_SOME;
 }
 
 enum sharers_answer offers_set_is_own(struct shepherd *s, int set)
@@ -293,7 +293,7 @@ enum sharers_answer offers_set_is_own(struct shepherd *s, int set)
 struct round {
 	struct deputy *d;
 	struct descriptors own;
-	uint64_t begun_ns;
+	uint64_t started_ns;
 	int plain_set; /* the last that was found to be so */
 };
 
@@ -333,7 +333,7 @@ static enum sharers_answer find_entries(struct round *r, struct channel *c)
 			return SHARERS_SOME;
 		if (x->entry.set != r->plain_set)
 			others = descriptor_set_is_plain(s->pid, x->entry.set)
-				     ? others_have_set(s, &r->own, x->entry.set, r->begun_ns)
+				     ? others_have_set(s, &r->own, x->entry.set, r->started_ns)
 				     : SHARERS_SOME;
 		if (others != SHARERS_NONE)
 			return others;
@@ -364,7 +364,7 @@ static enum sharers_answer prepare(struct round *r, const struct descriptor *x, 
 	if (c->stream.own < 0 || !stream_suits(&c->stream) || !knows_peer(s, &c->stream) || !find_numbers(r, x, c) ||
 	    (channel_writes(c) && direct_forbids_ahead(s)))
 		return SHARERS_SOME;
-	others = others_have(s, &r->own, x, r->begun_ns);
+	others = others_have(s, &r->own, x, r->started_ns);
 	if (others == SHARERS_NONE && all->v[x->fd].owner == OWNER_WAITERS)
 		c->waiters = all->waiters;
 	return others == SHARERS_NONE ? find_entries(r, c) : others;
@@ -419,7 +419,7 @@ int offers_make(struct deputy *d, int64_t ret)
 		return r;
 	all = s->loans->channels->offers;
 	all->due = all->crossed = false;
-	round.begun_ns = clock_mono_ns();
+	round.started_ns = clock_mono_ns();
 	used = clock_cpu_ns();
 	for (size_t i = 0, n = survey(s, &round.own) ? round.own.n : 0; r == 0 && i < n; i++) {
 		const struct descriptor *x = &round.own.v[i];

@@ -6,7 +6,6 @@
  * anything that came before them (stirs.c), or look into a pipe that the guest is not reading.
  */
 #include "channel.h"
-#include "home/core/link.h"
 #include "home/core/tty_notice.h"
 
 #include <errno.h>

@@ -9,7 +9,6 @@
  */
 #include "channel.h"
 #include "late_errors.h"
-#include "home/core/link.h"
 
 #include <errno.h>
 #include <poll.h>

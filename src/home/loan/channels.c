@@ -9,8 +9,9 @@
  */
 #include "channel.h"
 #include "peers.h"
-#include "home/core/link.h"
-#include "home/core/stats.h"
+#include "home/transport/link.h"
+#include "home/transport/stats.h"
+#include "home/transport/fatal_signal.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -2,8 +2,9 @@
 /* Calls that the host has answered and the deputy has yet to make; see deferred.h. */
 #include "deferred.h"
 #include "home/core/deputy.h"
-#include "home/core/effects.h"
+#include "home/undo/effects.h"
 #include "lent.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -13,11 +13,11 @@
  */
 #include "direct_table.h"
 #include "home/core/deputy.h"
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 #include "lent.h"
 #include "late_errors.h"
 #include "deferred.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 #include "home/core/idmap.h"
 #include "temporary.h"
 
@@ -363,8 +363,8 @@ int direct_offer(struct deputy *d, int64_t ret)
 	case SYSC_IS_OPEN:
 		if (ret >= SYSC_DIRECT_FDS)
 			return 0;
-		all->numbers[ret] = (struct direct_number){.has = d->call.begun_ns > all->spread_ns ? NUMBER_SINGLE
-												    : NUMBER_OLD};
+		all->numbers[ret] = (struct direct_number){.has = d->call.started_ns > all->spread_ns ? NUMBER_SINGLE
+												      : NUMBER_OLD};
 		return able ? try_offer(d, (int)ret, 0) : 0;
 	case SYSC_IS_DUP:
 	case SYSC_IS_REPLACE:

@@ -6,13 +6,10 @@
  * moves.
  */
 #include "lent.h"
-#include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "direct.h"
-#include "home/core/link.h"
 #include "home/core/lookup.h"
-#include "home/core/idmap.h"
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>

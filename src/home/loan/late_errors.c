@@ -9,9 +9,9 @@
 #include "late_errors.h"
 #include "home/core/deputy.h"
 #include "far_writes.h"
-#include "home/core/undo.h"
-#include "home/orders.h"
+#include "home/undo/undo.h"
 #include "home/core/tty_notice.h"
+#include "home/core/daemon.h"
 
 #include <linux/close_range.h>
 #include <stdio.h>

@@ -74,7 +74,6 @@ struct loans {
 	struct loan_table table;
 	uint32_t last; /* id */
 	struct direct *direct;
-	struct signal_loan *signals;
 	struct described described; /* by the call at hand */
 	enum { FILES_UNKNOWN, FILES_ABLE, FILES_UNABLE } able;
 	bool sets_positions; /* we are known to get copies of its descriptors */
@@ -181,9 +180,6 @@ bool reserve_spend(struct reserve *r, uint64_t bytes); /* Frees that much on the
 int reserves_note_arrival(struct shepherd *s, struct shepherd_file *f, uint64_t cost) _must_check_;
 int reserves_note_trip(struct shepherd *s) _must_check_; /* A write to a lent file has not fitted the credit. */
 
-/* signals.c */
-struct signal_loan *signal_loan_new(void); /* NULL: out of memory */
-void signal_loan_forget(struct shepherd *s);
 int signal_loan_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
 
 /* device.c */

@@ -8,9 +8,11 @@
 #include "direct.h"
 #include "lent.h"
 #include "temporary.h"
-#include "home/core/inputs.h"
-#include "home/core/link.h"
-#include "home/memory/exclusive_shm.h"
+#include "home/undo/inputs.h"
+#include "home/transport/link.h"
+#include "home/shm/exclusive_shm.h"
+#include "direct_table.h"
+#include "home/signal/lent_mask.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +35,7 @@ struct loans *loans_new(void)
 	_cleanup_free_ struct direct *direct = direct_new();
 	_cleanup_free_ struct channels *channels = calloc(1, sizeof(*channels));
 
-	if (!all || !direct || !channels || !(all->signals = signal_loan_new()))
+	if (!all || !direct || !channels)
 		return NULL;
 	all->direct = take_ptr(direct);
 	all->channels = take_ptr(channels);
@@ -50,11 +52,8 @@ void loans_forget(struct shepherd *s)
 	direct_forget(s);
 	signal_loan_forget(s);
 	loan_table_release(&all->table);
-	*all = (struct loans){.direct = all->direct,
-			      .signals = all->signals,
-			      .channels = all->channels,
-			      .kept = all->kept,
-			      .sharers.passed = all->sharers.passed};
+	*all = (struct loans){
+	    .direct = all->direct, .channels = all->channels, .kept = all->kept, .sharers.passed = all->sharers.passed};
 }
 
 bool loan_enter(struct shepherd *s, struct loan *l)
@@ -153,7 +152,7 @@ int loans_before_reply(struct shepherd *s)
 	return stirs_tell(s);
 }
 
-int loans_before_news(struct shepherd *s)
+int loans_before_event(struct shepherd *s)
 {
 	int r = reads_before_news(s);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Loans: state of the process that its host owns until it returns it. wire/loans.def has the kinds, and docs/loans.md
- * their theory. The rest of the shepherd knows this header, and three about what loans ask of the deputy: deferred.h,
- * late_errors.h and signals.h.
+ * their theory. The rest of the shepherd knows this header, reply.h, and three about what loans ask of the deputy:
+ * deferred.h, late_errors.h and signals.h.
  */
 #ifndef GODWIT_HOME_LOAN_LOANS_H
 #define GODWIT_HOME_LOAN_LOANS_H
@@ -32,7 +32,7 @@ void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is l
 bool reserves_may_have_failed(const struct deputy *d, int64_t ret);
 void reserves_forget(struct shepherd *s); /* No file is lent any more. */
 int loans_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
-int loans_before_news(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
+int loans_before_event(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
 int loans_before_reply(struct shepherd *s) _must_check_; /* or anything that it has */
 int loans_before_sleep(struct shepherd *s) _must_check_; /* all messages that have come are handled */
 void loans_freeze(struct shepherd *s); /* FREEZE is next, at which the host forgets what is quiet */
@@ -49,9 +49,5 @@ void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ende
 bool loans_position_is_own(struct shepherd *s, int fd, bool may_search);
 bool loans_sharers_sleep(struct shepherd *s);
 void loans_forget_sharers(struct shepherd *s); /* the next checkpoint begins */
-
-/* Is something unread that it has sent by an open Unix socket, while descriptors wait in some socket of the node? */
-bool loans_may_have_sent(const struct shepherd *s);
-bool loans_call_passes(const struct deputy *d); /* may its call send descriptors in a message? */
 
 #endif

@@ -9,14 +9,14 @@
  * call ends early.
  */
 #include "lent.h"
-#include "home/core/calls.h"
 #include "direct.h"
-#include "home/core/effects.h"
-#include "home/core/inputs.h"
-#include "home/core/link.h"
-#include "home/core/undo.h"
-#include "home/orders.h"
-#include "home/task/threads.h"
+#include "home/undo/effects.h"
+#include "home/undo/inputs.h"
+#include "home/transport/link.h"
+#include "home/undo/undo.h"
+#include "home/core/daemon.h"
+#include "reply.h"
+#include "home/transport/stats.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +33,7 @@
 struct long_call {
 	struct wire_call m;
 	struct sysc_transfer is;
-	uint64_t begun_ns;
+	uint64_t started_ns;
 	int own;
 	uint64_t at, bytes; /* in the file */
 	uint64_t done, asked;
@@ -61,7 +61,7 @@ static int finish_call(struct shepherd *s, const struct long_call *c, int64_t re
 	call_count(s, &m);
 	*(c->is.writes ? &s->bytes_in : &s->bytes_out) += c->done;
 	if (s->trace)
-		shepherd_say_call(s, &m, c->begun_ns, ret, (struct wire_bytes){0});
+		shepherd_say_call(s, &m, c->started_ns, ret, (struct wire_bytes){0});
 	long_call_forget(s);
 	return call_reply(s, &m, ret, (struct wire_bytes){0});
 }
@@ -172,7 +172,7 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 		return refuse_call(s, m.seq, false);
 	*c = (struct long_call){.m = {.seq = m.seq, .tid = m.tid, .nr = m.nr},
 				.is = is,
-				.begun_ns = clock_mono_ns(),
+				.started_ns = clock_mono_ns(),
 				.own = -1,
 				.bytes = m.bytes};
 	memcpy(c->m.args, m.args, sizeof(m.args));

@@ -13,13 +13,12 @@
  * The process itself may have one copy of the descriptor. The host returns the file before a call by that copy.
  */
 #include "lent.h"
-#include "home/memory/exclusive_shm.h"
+#include "home/shm/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 #include "home/core/lookup.h"
-#include "home/core/idmap.h"
-#include "home/core/stats.h"
+#include "home/transport/stats.h"
 #include "home/memory/dedup.h"
 
 #include <errno.h>

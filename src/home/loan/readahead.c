@@ -6,10 +6,9 @@
  * /proc, or one of NFS or FUSE, which may wait while the link falls silent.
  */
 #include "lent.h"
-#include "home/memory/exclusive_shm.h"
+#include "home/shm/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"
-#include "home/core/link.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -11,7 +11,7 @@
  */
 #include "lent.h"
 #include "home/core/deputy.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -198,7 +198,7 @@ bool reserves_may_have_failed(const struct deputy *d, int64_t ret)
 	const struct reserves *all = &d->s->loans->reserves;
 	bool can_repeat = sysc_stores(d->call.m.nr) || sysc_transfer(d->call.m.nr).writes;
 
-	return (ret == -ENOSPC || ret == -EDQUOT) && can_repeat && (all->first || all->closed_ns > d->call.begun_ns);
+	return (ret == -ENOSPC || ret == -EDQUOT) && can_repeat && (all->first || all->closed_ns > d->call.started_ns);
 }
 
 int reserves_note_trip(struct shepherd *s)

@@ -11,20 +11,19 @@
 #include "sharers.h"
 #include "direct.h"
 #include "home/core/deputy.h"
+#include "home/shm/in_flight.h"
 #include "lent.h"
+#include "loans.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <linux/kcmp.h>
-#include <linux/sockios.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/param.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -37,102 +36,19 @@
 #define FIRST_LOOK 5000 /* descriptors; the `.` and `..` of each process count, too */
 #define WHOLE_LOOK 200000
 #define LOOK_NS (2 * NSEC_PER_SEC) /* on a busy node; the link is taken for broken after six */
-#define SENT_LOOK_NS (200 * NSEC_PER_MSEC) /* the process may stand still meanwhile */
 #define KTHREADD 2 /* the pid of the maker of kernel threads, but not in a container */
 #define LOOK_SHARE 50
 #define TRIP_NS (100 * NSEC_PER_USEC)
 
-bool loans_call_passes(const struct deputy *d)
-{
-	struct msghdr m;
-
-	if (call_is(&d->call.m) == SYSC_IS_SEND_MESSAGES)
-		return true;
-	if (call_is(&d->call.m) != SYSC_IS_SEND_MESSAGE || d->call.args[1] < d->call.base ||
-	    d->call.args[1] - d->call.base > d->image_size - sizeof(m))
-		return false;
-	memcpy(&m, d->local + (d->call.args[1] - d->call.base), sizeof(m));
-	return m.msg_controllen > 0;
-}
-
-/* A descriptor in a message is in nobody's table. Until it is received, the message counts as its socket's output. */
-static bool has_sent_unread(const struct shepherd *s, int fd)
-{
-	_cleanup_close_ int same = -1;
-	socklen_t len = sizeof(int);
-	int domain, unread;
-
-	if (lent_type(s, fd) != S_IFSOCK)
-		return false;
-	same = proc_copy_fd(s->pid, fd);
-	return getsockopt(same, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 && domain == AF_UNIX &&
-	       ioctl(same, SIOCOUTQ, &unread) == 0 && unread > 0;
-}
-
-static bool has_any_unread(const struct shepherd *s)
-{
-	_cleanup_closedir_ DIR *dir = NULL;
-	struct dirent *e;
-
-	dir = opendir(proc_path(s->pid, "fdinfo"));
-	while (dir && (e = readdir(dir))) {
-		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, NULL, 10)))
-			return true;
-	}
-	return !dir;
-}
-
 /* Before it left, the process may have sent descriptors of which we know nothing. */
 static bool may_be_on_their_way(const struct shepherd *s)
 {
-	return s->loans->sharers.passed || has_any_unread(s);
+	return s->loans->sharers.passed || in_flight_has_unread(s);
 }
 
 static DIR *open_table(pid_t pid, const char *name)
 {
 	return opendir(proc_path(pid, "%s", name));
-}
-
-/* Linux 5.6 tells how many wait in a socket. True also where nobody may look, except for init. */
-static bool table_awaits_descriptors(pid_t pid, pid_t tid)
-{
-	_cleanup_closedir_ DIR *dir = open_table(tid, "fdinfo");
-	char text[200];
-	const struct dirent *e;
-	const char *count;
-
-	if (!dir)
-		return pid != 1 && errno != ENOENT && errno != ESRCH;
-	while ((e = readdir(dir))) {
-		count = file_read_small(proc_path(tid, "fdinfo/%.12s", e->d_name), text, sizeof(text)) > 0
-			    ? strstr(text, "\nscm_fds:")
-			    : NULL;
-		if (count && strtol(count + strlen("\nscm_fds:"), NULL, 10))
-			return true;
-	}
-	return false;
-}
-
-static bool descriptors_wait_anywhere(void)
-{
-	_cleanup_closedir_ DIR *all = opendir("/proc");
-	uint64_t deadline = clock_mono_ns() + SENT_LOOK_NS;
-	const struct dirent *e;
-
-	while (all && (e = readdir(all))) {
-		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, NULL, 10)};
-
-		for (pid_t tid; w.pid > 0 && (tid = thread_walk_next_table(&w));) {
-			if (table_awaits_descriptors(w.pid, tid) || clock_mono_ns() > deadline)
-				return true;
-		}
-	}
-	return !all;
-}
-
-bool loans_may_have_sent(const struct shepherd *s)
-{
-	return has_any_unread(s) && descriptors_wait_anywhere();
 }
 
 static bool is_the_copy(const struct sharers_question *q, int other)
@@ -303,7 +219,7 @@ void sharers_note_trip(struct deputy *d)
 	struct sharers *all = &d->s->loans->sharers;
 
 	all->look_ns -= MIN(all->look_ns, TRIP_NS * LOOK_SHARE);
-	all->passed |= loans_call_passes(d);
+	all->passed |= in_flight_call_sends(d);
 }
 
 static enum sharers_answer give_up(struct shepherd *s, bool whole)
@@ -342,7 +258,7 @@ static enum sharers_answer search_node(struct shepherd *s, struct search x)
 	x.machine = proc_shows_machine();
 	x.left = whole ? WHOLE_LOOK : FIRST_LOOK;
 	x.deadline_ns = clock_mono_ns() + LOOK_NS;
-	if (!x.ends || !may_be_on_their_way(s) || !descriptors_wait_anywhere())
+	if (!x.ends || !may_be_on_their_way(s) || !in_flight_any_on_node())
 		found = search_all(&x, all->last);
 	all->look_ns = clock_mono_ns() + (clock_cpu_ns() - used) * LOOK_SHARE;
 	if (found <= 0)

@@ -10,7 +10,6 @@
  * fcntl(2): a robust mutex would keep pointers of ours in memory that the other can write.
  */
 #include "channel.h"
-#include "home/core/link.h"
 
 #include <errno.h>
 #include <fcntl.h>

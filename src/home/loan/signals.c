@@ -15,20 +15,18 @@
  *         it unblocks them before the next call, or we stop it and do so
  */
 #include "signals.h"
-#include "home/core/undo.h"
-#include "lent.h"
-#include "home/signal/actions.h"
-#include "home/core/buffers.h"
-#include "home/core/deputy.h"
 #include "direct.h"
-#include "home/core/link.h"
+#include "home/core/deputy.h"
 #include "home/core/mailbox.h"
+#include "home/signal/actions.h"
+#include "home/signal/lent_mask.h"
 #include "home/signal/signals.h"
-#include "home/task/threads.h"
+#include "home/signal/stop.h"
+#include "home/undo/undo.h"
+#include "lent.h"
+#include "loans.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
@@ -37,48 +35,8 @@
 #include "base/clock.h"
 #include "base/file.h"
 
-/* Credit is counted in other trips, each of which takes one: a loan costs about a quarter of a trip. */
-#define CHANGE_WORTH 4U
-#define ENOUGH_LEAST (16 * CHANGE_WORTH) /* a program's start has fewer changes */
-#define ENOUGH_MOST (256 * CHANGE_WORTH)
 #define SPARE 64U /* so much more is saved up */
 #define ALARM_SECONDS 2 /* so far off an alarm must be; no loan should last that long */
-
-struct signal_loan {
-	struct loan loan; /* in the table while it is out */
-	enum { LOAN_NONE, LOAN_READY, LOAN_OUT, LOAN_BACK } state;
-	uint64_t mask; /* the guest's own, as far as we know; in LOAN_NONE, the deputy has it */
-	uint64_t lent; /* in LOAN_OUT and LOAN_BACK; a bit for each signal */
-	uint64_t named; /* by the last changes in a row */
-	uint64_t caught; /* when we last looked */
-	uint64_t answered_ns; /* its last call */
-	unsigned credit, enough; /* that it has, and needs for a loan */
-	bool paid; /* the last loan has saved trips, and delayed no signal */
-};
-
-void signal_loan_forget(struct shepherd *s)
-{
-	*s->loans->signals = (struct signal_loan){.enough = ENOUGH_LEAST};
-}
-
-struct signal_loan *signal_loan_new(void)
-{
-	struct signal_loan *l = calloc(1, sizeof(*l));
-
-	if (l)
-		l->enough = ENOUGH_LEAST;
-	return l;
-}
-
-bool signal_loan_is_out(const struct shepherd *s)
-{
-	return s->loans->signals->state == LOAN_OUT;
-}
-
-bool signal_loan_lingers(const struct shepherd *s)
-{
-	return s->loans->signals->state == LOAN_READY || s->loans->signals->state == LOAN_BACK;
-}
 
 /* ---- whether it pays -------------------------------------------------------------------------------------------- */
 
@@ -111,27 +69,15 @@ static void earn_credit(struct signal_loan *l, uint64_t changes)
 /* A change that comes late would have missed the loan. */
 static void note_call(struct deputy *d, int64_t ret)
 {
-	struct signal_loan *l = d->s->loans->signals;
+	struct signal_loan *l = d->s->signal_loan;
 	bool changed = is_change(&d->call.m) && ret == 0;
 
 	l->named = changed ? l->named | named_by(d) : 0;
-	if (changed && d->call.begun_ns < l->answered_ns + SIGNALS_TERM_NS)
+	if (changed && d->call.started_ns < l->answered_ns + SIGNALS_TERM_NS)
 		earn_credit(l, 1);
 	else
 		l->credit -= l->credit > 0;
 	l->answered_ns = clock_mono_ns();
-}
-
-static void wait_longer(struct signal_loan *l)
-{
-	l->enough = MIN(2 * l->enough, ENOUGH_MOST);
-	l->credit = 0;
-	l->paid = false;
-}
-
-void signal_loan_has_delayed(struct shepherd *s)
-{
-	wait_longer(s->loans->signals);
 }
 
 /* ---- lending ---------------------------------------------------------------------------------------------------- */
@@ -153,7 +99,7 @@ static bool may_bring_loan(const struct deputy *d)
 
 void signal_loan_plan(struct deputy *d)
 {
-	struct signal_loan *l = d->s->loans->signals;
+	struct signal_loan *l = d->s->signal_loan;
 
 	d->call.loan = (struct loan_steps){.resets = signal_loan_lingers(d->s), .mask = l->mask};
 	if (d->call.loan.resets)
@@ -165,7 +111,7 @@ void signal_loan_plan(struct deputy *d)
 
 void signal_loan_blocked(struct deputy *d)
 {
-	struct signal_loan *l = d->s->loans->signals;
+	struct signal_loan *l = d->s->signal_loan;
 
 	if (!d->call.loan.lends)
 		return;
@@ -189,12 +135,12 @@ static bool has_timer(const struct deputy *d)
  * What comes with the REPLY may tell that a signal was sent. So we look for those that wait only now. */
 static uint64_t choose_signals(const struct deputy *d)
 {
-	struct signal_loan *l = d->s->loans->signals;
+	struct signal_loan *l = d->s->signal_loan;
 	uint64_t all = (d->call.loan.signals | l->mask) & ~NEVER_BLOCKED;
 	struct inspect now;
 
 	if (has_timer(d) || inspect_signals(d->t.pid, &now) < 0 || (now.sig_waiting & ~l->mask)) {
-		wait_longer(l);
+		signal_loan_back_off(l);
 		return 0;
 	}
 	l->caught = now.sig_caught;
@@ -203,7 +149,7 @@ static uint64_t choose_signals(const struct deputy *d)
 
 int signal_loan_offer(struct deputy *d, int64_t ret)
 {
-	struct signal_loan *l = d->s->loans->signals;
+	struct signal_loan *l = d->s->signal_loan;
 	struct loan_tags tags = {0};
 	uint64_t signals = 0;
 
@@ -225,22 +171,6 @@ int signal_loan_offer(struct deputy *d, int64_t ret)
 }
 
 /* ---- taking back ------------------------------------------------------------------------------------------------ */
-
-int signal_loan_unblock(struct deputy *d)
-{
-	struct signal_loan *l = d->s->loans->signals;
-	struct inspect now;
-
-	if (!signal_loan_lingers(d->s))
-		return 0;
-	if (l->state == LOAN_BACK && (inspect_signals(d->t.pid, &now) < 0 || (now.sig_waiting & l->lent)))
-		wait_longer(l);
-	l->state = LOAN_NONE;
-	if (!d->t.masked)
-		return tracee_set_mask(&d->t, l->mask);
-	d->t.saved_mask = l->mask;
-	return 0;
-}
 
 static int stop_deputy(struct deputy *d)
 {
@@ -279,7 +209,7 @@ static int take_actions(struct deputy *d, struct wire_bytes actions, uint64_t le
 
 int signal_loan_returned(struct shepherd *s, struct loan *loan, enum loan_how how, const struct loan_tags *t)
 {
-	struct signal_loan *l = s->loans->signals;
+	struct signal_loan *l = s->signal_loan;
 	struct wire_bytes actions = t->data[LOAN_TAG_ACTIONS];
 	uint64_t mask = how == LOAN_USED ? t->value[LOAN_TAG_MASK] : l->mask;
 	uint32_t changes = (uint32_t)t->value[LOAN_TAG_CHANGES];

@@ -5,7 +5,7 @@
  * that finds nothing there would have found nothing at home. Must not: touch a pipe; stream.c says why.
  */
 #include "channel.h"
-#include "signals.h"
+#include "home/signal/lent_mask.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -10,8 +10,8 @@
  */
 #include "temporary.h"
 #include "home/core/deputy.h"
-#include "home/core/end.h"
-#include "home/core/link.h"
+#include "home/core/fate.h"
+#include "home/transport/link.h"
 
 #include <errno.h>
 #include <fcntl.h>

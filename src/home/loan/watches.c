@@ -6,7 +6,6 @@
  * by that (descriptors.c), or a set to which another process could add such a thing.
  */
 #include "channel.h"
-#include "home/core/link.h"
 
 #include <errno.h>
 #include <poll.h>

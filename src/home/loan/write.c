@@ -10,13 +10,14 @@
  */
 #include "lent.h"
 #include "channel.h"
-#include "home/core/effects.h"
-#include "home/memory/exclusive_shm.h"
+#include "home/undo/effects.h"
+#include "home/shm/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"
 #include "late_errors.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 #include "deferred.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
  * number.
  */
 #include "dedup.h"
-#include "home/task/exec.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
+#include "home/core/deputy.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +25,7 @@
 #define SKIP 16 /* files that are not offered after a miss, which costs a trip */
 #define ANNOUNCED_MOST 16 /* files; a guest may never touch the hundreds that some programs map */
 
-struct twins {
+struct dedup {
 	int table; /* negative: there is none, and so no twins */
 	unsigned skip;
 	uint32_t numbers[ANNOUNCED_MOST + 1];
@@ -36,9 +36,9 @@ struct twins {
 	size_t announced_n;
 };
 
-struct twins *dedup_new(const char *run_dir)
+struct dedup *dedup_new(const char *run_dir)
 {
-	struct twins *t = calloc(1, sizeof(*t));
+	struct dedup *t = calloc(1, sizeof(*t));
 
 	if (t)
 		t->table = twin_table(run_dir);
@@ -89,17 +89,17 @@ static int digest_mapped(struct shepherd *s, int fd, const char *path, const str
 			 uint8_t ret[static TWIN_DIGEST])
 {
 	struct wire_twin_soon m = {.path = wire_str(name_of(s, path)), .size = (uint64_t)st->st_size};
-	int r = twin_digest(s->twins->table, fd, st, TWIN_OPENED_MOST, ret);
+	int r = twin_digest(s->dedup->table, fd, st, TWIN_OPENED_MOST, ret);
 
 	if (r != -EFBIG)
 		return r;
 	r = wire_twin_soon_encode(&m, link_out(s->link));
 	if (r == 0)
 		r = shepherd_send(s);
-	return r < 0 ? r : twin_digest(s->twins->table, fd, st, TWIN_MAPPED_MOST, ret);
+	return r < 0 ? r : twin_digest(s->dedup->table, fd, st, TWIN_MAPPED_MOST, ret);
 }
 
-static bool is_announced(const struct twins *t, uint32_t file)
+static bool is_announced(const struct dedup *t, uint32_t file)
 {
 	for (size_t i = 0; i < t->announced_n; i++) {
 		if (t->numbers[i] == file)
@@ -110,7 +110,7 @@ static bool is_announced(const struct twins *t, uint32_t file)
 
 static int announce_file(struct shepherd *s, const struct image_vma *v, struct link *link)
 {
-	struct twins *t = s->twins;
+	struct dedup *t = s->dedup;
 	uint8_t digest[TWIN_DIGEST];
 	struct wire_twin m = {.file = v->file, .digest = {digest, sizeof(digest)}};
 	char path[PATH_MAX];
@@ -130,7 +130,7 @@ static int announce_file(struct shepherd *s, const struct image_vma *v, struct l
 
 int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret)
 {
-	struct twins *t = s->twins;
+	struct dedup *t = s->dedup;
 	size_t tries = t->table >= 0 ? ANNOUNCED_MOST : 0;
 	int r = 0;
 
@@ -149,7 +149,7 @@ int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret)
 
 int dedup_check_announced(struct shepherd *s, struct err *e)
 {
-	const struct twins *t = s->twins;
+	const struct dedup *t = s->dedup;
 
 	for (size_t i = 0; i < t->announced_n; i++) {
 		if (!twin_unchanged(t->announced[i].fd, &t->announced[i].st) ||
@@ -162,8 +162,8 @@ int dedup_check_announced(struct shepherd *s, struct err *e)
 
 void dedup_unannounce(struct shepherd *s)
 {
-	while (s->twins->announced_n)
-		(void)close(s->twins->announced[--s->twins->announced_n].fd);
+	while (s->dedup->announced_n)
+		(void)close(s->dedup->announced[--s->dedup->announced_n].fd);
 }
 
 int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
@@ -180,7 +180,7 @@ int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		return -EPROTO;
 	out.file = m.file;
 	v = maps_find(&s->maps, m.addr);
-	if (v && v->file && v->file == m.file && s->twins->table >= 0 && !exec_under_way(s))
+	if (v && v->file && v->file == m.file && s->dedup->table >= 0 && !exec_under_way(s))
 		fd = open_mapped(s, v, path);
 	if (fd >= 0 && fstat(fd, &st) == 0 && is_only_file(s, v->file, &st) &&
 	    digest_mapped(s, fd, path, &st, digest) == 0) {
@@ -193,16 +193,16 @@ int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
 
 const char *dedup_offer(struct shepherd *s, int own, const char *path, const struct stat *st, uint8_t *ret_digest)
 {
-	if (s->twins->table < 0 || !name_of(s, path))
+	if (s->dedup->table < 0 || !name_of(s, path))
 		return NULL;
-	if (s->twins->skip) {
-		s->twins->skip--;
+	if (s->dedup->skip) {
+		s->dedup->skip--;
 		return NULL;
 	}
-	return twin_digest(s->twins->table, own, st, TWIN_OPENED_MOST, ret_digest) < 0 ? NULL : name_of(s, path);
+	return twin_digest(s->dedup->table, own, st, TWIN_OPENED_MOST, ret_digest) < 0 ? NULL : name_of(s, path);
 }
 
 void dedup_missed(struct shepherd *s)
 {
-	s->twins->skip = SKIP;
+	s->dedup->skip = SKIP;
 }

@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct twins *dedup_new(const char *run_dir); /* as root. NULL: out of memory */
+struct dedup *dedup_new(const char *run_dir); /* as root. NULL: out of memory */
 /* While the process still runs at home: names its programs and libraries to the host, as far as their digests are
  * known. *ret: their numbers, up to a 0. They hold until dedup_unannounce(). */
 int dedup_announce(struct shepherd *s, struct link *link, const uint32_t **ret) _must_check_;

@@ -6,11 +6,10 @@
  */
 #include "file_pages.h"
 #include "home/core/deputy.h"
-#include "home/task/exec.h"
 #include "leases.h"
-#include "home/core/link.h"
-#include "home/task/fork.h"
-#include "home/core/stats.h"
+#include "home/transport/link.h"
+#include "home/transport/stats.h"
+#include "home/core/child.h"
 
 #include <errno.h>
 

@@ -16,9 +16,9 @@
  * The leases of a process that ends while it has a young child may last a moment longer.
  */
 #include "leases.h"
-#include "exclusive_shm.h"
+#include "home/shm/exclusive_shm.h"
 #include "nscd.h"
-#include "home/step.h"
+#include "home/core/home_request.h"
 
 #include <errno.h>
 #include <fcntl.h>

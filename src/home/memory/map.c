@@ -9,17 +9,17 @@
  * /proc/self/fd.
  */
 #include "map.h"
-#include "exclusive_shm.h"
-#include "home/core/calls.h"
+#include "home/shm/exclusive_shm.h"
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "leases.h"
 #include "home/core/lookup.h"
 #include "home/core/mailbox.h"
 #include "mappings.h"
-#include "home/move/per_cpu.h"
-#include "home/move/precopy.h"
+#include "per_cpu.h"
+#include "precopy.h"
 #include "unmapped.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -286,7 +286,7 @@ bool map_outlives_close(const struct deputy *d)
 	       ((st.stx_mode & (S_IXUSR | S_IXGRP | S_IXOTH)) && (info.flags & O_ACCMODE) != O_RDONLY);
 }
 
-int deputy_map(struct deputy *d)
+int deputy_map(struct deputy *d, int64_t *ret_result)
 {
 	struct shepherd *s = d->s;
 	const uint64_t *a = d->call.m.args;
@@ -296,7 +296,7 @@ int deputy_map(struct deputy *d)
 
 	if (!well_formed(&d->call.m))
 		return -EPROTO;
-	d->call.begun_ns = clock_mono_ns();
+	d->call.started_ns = clock_mono_ns();
 	if (s->maps.files_n >= FILES_MOST || !can_be_lent(s, a, &lease) || in_the_way(s, a[0], a[0] + a[1]))
 		return call_take_home(d, REASON_CALL_HOME);
 	unmapped_forget(s);
@@ -317,5 +317,6 @@ int deputy_map(struct deputy *d)
 		if (r == 0)
 			r = send_mapped(d, lease);
 	}
-	return r < 0 ? r : call_finish(d, ret);
+	*ret_result = ret;
+	return r < 0 ? r : 1;
 }

@@ -5,8 +5,9 @@
 
 #include "home/core/shepherd.h"
 
-/* The deputy stands; it maps the file that its CALL names, and answers, or the process comes home. */
-int deputy_map(struct deputy *d) _must_check_;
+/* The stopped deputy maps the file that its CALL names. Returns 1 if the call is to be finished with *ret_result, and 0
+ * if the process comes home for it. */
+int deputy_map(struct deputy *d, int64_t *ret_result) _must_check_;
 /* Does the deputy need what it has there for itself, or for a call? */
 bool map_is_needed(const struct shepherd *s, uint64_t start, uint64_t end);
 /* Its CALL, which is laid out, makes a file shorter that the process maps: pages that the guest has would be gone, and

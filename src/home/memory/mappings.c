@@ -7,7 +7,7 @@
 #include "mappings.h"
 #include "home/core/buffers.h"
 #include "home/core/mailbox.h"
-#include "home/move/precopy.h"
+#include "precopy.h"
 
 #include <stdlib.h>
 

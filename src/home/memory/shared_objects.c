@@ -7,20 +7,16 @@
  * change an object.
  */
 #include "shared_objects.h"
-#include "home/core/calls.h"
-#include "home/core/link.h"
-#include "home/loan/loans.h"
-#include "home/step.h"
-#include "home/loan/deferred.h"
-#include "home/task/threads.h"
+#include "home/core/deputy.h"
+#include "home/core/home_request.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <semaphore.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -211,14 +207,17 @@ static void note_use(struct shared_objects *all, const struct object *x)
 	all->answers = ANSWERS;
 }
 
+bool shared_objects_have_words(struct shepherd *s, int64_t tid)
+{
+	return s->objects->answers && s->state == SHEPHERD_RUNS && threads_find(s, (pid_t)tid);
+}
+
 int shared_objects_tell(struct shepherd *s, int64_t tid)
 {
 	struct shared_objects *all = s->objects;
 	struct wire_semaphore_word v[ARRAY_SIZE(all->used)];
 	struct wire_semaphore_words m = {.tid = tid, .semaphores = {.items = v}};
 
-	if (!all->answers || s->state != SHEPHERD_RUNS || !threads_find(s, (pid_t)tid) || !loans_are_allowed(s))
-		return 0;
 	all->answers--;
 	for (size_t i = 0; i < ARRAY_SIZE(all->used); i++) {
 		const struct object *x = find_object(all, all->used[i]);
@@ -230,34 +229,25 @@ int shared_objects_tell(struct shepherd *s, int64_t tid)
 	return wire_semaphore_words_encode(&m, link_out(s->link));
 }
 
-int object_access(struct shepherd *s, const uint8_t *body, size_t n)
+bool shared_objects_access_is_valid(struct shepherd *s, const struct wire_object_access *m)
 {
-	struct wire_object_access m;
-	const struct object *x = wire_object_access_decode(&m, body, n) < 0 ? NULL : find_object(s->objects, m.addr);
-	struct wire_object_accessed answer = {0};
-	int r;
+	bool is_aligned_word = __builtin_popcount(m->bytes) == 1 && m->bytes <= sizeof(m->operand) &&
+			       m->addr % m->bytes == 0;
 
-	if (!x || !threads_find(s, (pid_t)m.tid) || m.op >= ACCESS_OP__MAX || __builtin_popcount(m.bytes) != 1 ||
-	    m.bytes > sizeof(m.operand) || m.addr % m.bytes)
-		return -EPROTO;
-	loop_arrived(s->loop, 0);
-	call_count(s, &(struct wire_call){.nr = SYS_futex});
-	r = m.op == ACCESS_LOAD
-		? 0
-		: deferred_make_soon(s); /* who hears of it is to find closed what the guest has closed */
-	if (r < 0)
-		return r;
-	answer.tid = m.tid;
-	answer.made = may_access(s, x, &m);
+	return find_object(s->objects, m->addr) && threads_find(s, (pid_t)m->tid) && m->op < ACCESS_OP__MAX &&
+	       is_aligned_word;
+}
+
+struct wire_object_accessed shared_objects_access(struct shepherd *s, const struct wire_object_access *m)
+{
+	const struct object *x = find_object(s->objects, m->addr);
+	struct wire_object_accessed answer = {.tid = m->tid, .made = may_access(s, x, m)};
+
+	assert(m->op < ACCESS_OP__MAX);
 	if (answer.made)
-		answer.old = make_access(x->ours + (m.addr - x->start), &m);
+		answer.old = make_access(x->ours + (m->addr - x->start), m);
 	answer.home_mono_ns = clock_mono_ns();
 	if (x->semaphore)
 		note_use(s->objects, x);
-	r = shared_objects_tell(s, m.tid);
-	if (r == 0)
-		r = loans_before_reply(s);
-	if (r == 0)
-		r = wire_object_accessed_encode(&answer, link_out(s->link));
-	return r < 0 ? r : call_send_answer(s);
+	return answer;
 }

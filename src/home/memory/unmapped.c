@@ -9,16 +9,14 @@
  * if the trip takes WRITER_NS.
  */
 #include "unmapped.h"
-#include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/core/undo.h"
-#include "home/dispatch.h"
+#include "home/undo/undo.h"
 #include "leases.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 #include "map.h"
-#include "home/move/precopy.h"
-#include "home/step.h"
 #include "shared_objects.h"
+#include "home/core/transfer.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -193,7 +191,7 @@ static int ask_host(struct shepherd *s)
 }
 
 /* One at a time, as only one deputy can be noted to have stopped. The others ask again. */
-static int resume_call(struct shepherd *s, uint64_t question)
+static int find_waiting_call(struct shepherd *s, uint64_t question, struct deputy **ret)
 {
 	struct deputy *first = NULL;
 	int r = 0;
@@ -210,10 +208,13 @@ static int resume_call(struct shepherd *s, uint64_t question)
 		r = ask_host(s);
 		break;
 	}
-	return r < 0 ? r : first ? call_at_last(first) : unmapped_drop_soon(s);
+	if (r < 0)
+		return r;
+	*ret = first;
+	return first ? 0 : unmapped_drop_soon(s);
 }
 
-int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n)
+int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n, struct deputy **ret_waiting)
 {
 	struct unmapped *u = s->unmapped;
 	struct wire_unmapped m;
@@ -229,7 +230,7 @@ int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n)
 		u->writers_question = 0;
 	if (may_drop(s) && !find_stale(s, 0, &v))
 		drop_leases(s);
-	return resume_call(s, m.question);
+	return find_waiting_call(s, m.question, ret_waiting);
 }
 
 int unmapped_ask_for_call(struct deputy *d)

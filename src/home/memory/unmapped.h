@@ -8,7 +8,8 @@
 struct unmapped *unmapped_new(void); /* NULL: out of memory */
 void unmapped_forget_maker(struct shepherd *s); /* we are the shepherd of a child now */
 void unmapped_forget(struct shepherd *s); /* the deputy is about to map a file, perhaps where the guest had none */
-int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* UNMAPPED */
+/* Handles UNMAPPED. If a deputy's call has waited for this answer, sets *ret_waiting; the caller restarts that call. */
+int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n, struct deputy **ret_waiting) _must_check_;
 /* Its call is for home if the guest still maps the file. It waits for the host to say so, and begins anew; the second
  * time it is taken home. */
 int unmapped_ask_for_call(struct deputy *d) _must_check_;

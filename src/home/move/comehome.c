@@ -6,43 +6,48 @@
  * home for.
  */
 #include "comehome.h"
-#include "spill.h"
-#include "home/core/undo.h"
-#include "home/loan/loans.h"
-#include "home/messages.h"
-#include "home/task/follow.h"
-#include "home/loan/late_errors.h"
-#include "home/memory/mappings.h"
-#include "retry.h"
-#include "home/core/absent.h"
-#include "home/core/calls.h"
-#include "home/time/coarse_clock.h"
-#include "home/core/deputy.h"
-#include "home/loan/deferred.h"
+#include "exit.h"
 #include "freeze.h"
-#include "home/memory/leases.h"
-#include "home/core/link.h"
-#include "home/orders.h"
-#include "home/task/maxrss.h"
-#include "postcopy.h"
-#include "home/core/partial_io.h"
-#include "precopy.h"
-#include "home/core/restart.h"
-#include "home/signal/signals.h"
-#include "home/step.h"
-#include "home/task/procfs.h"
 #include "freeze_guest.h"
+#include "home/call/partial_io.h"
+#include "home/call/procfs.h"
+#include "home/call/restart.h"
+#include "home/core/absent.h"
+#include "home/core/daemon.h"
+#include "home/core/deputy.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
+#include "home/core/transfer.h"
+#include "home/host/messages.h"
+#include "home/host/status.h"
+#include "home/loan/late_errors.h"
+#include "home/loan/loans.h"
+#include "home/memory/empty.h"
+#include "home/memory/leases.h"
+#include "home/memory/mappings.h"
+#include "home/memory/postcopy.h"
+#include "home/memory/precopy.h"
+#include "home/signal/signals.h"
+#include "home/signal/stop.h"
+#include "home/spill/spill.h"
+#include "home/task/follow.h"
+#include "home/task/maxrss.h"
+#include "home/time/coarse_clock.h"
+#include "home/transport/link.h"
+#include "home/undo/undo.h"
+#include "retry.h"
 
 #include <errno.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/fault.h"
+#include "base/freezer.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "wire/reasons.h"
@@ -108,7 +113,7 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 		laid_out = b->laid_out;
 		r = builder_frame(b, &h, body, e);
 		if (b->laid_out != laid_out)
-			undo_look_at_mappings(s);
+			undo_check_mappings(s);
 		if (r != 0)
 			return r < 0 ? r : 0;
 	}
@@ -348,21 +353,21 @@ static int let_go(struct shepherd *s, struct builder *b)
 
 void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)
 {
-	bool by_call = s->wish->nr || reason == REASON_CALL_HOME; /* read() has the number 0 */
+	bool by_call = s->request->nr || reason == REASON_CALL_HOME; /* read() has the number 0 */
 
 	late_errors_tell_owner(s);
 	(void)strcpy(s->host, "");
 	shepherd_say_status(s);
 	shepherd_say_moved(s, e, freeze_ns);
 	shepherd_end(s, HELPER_END_HOME, reason, "process %d (%s) is home: %s%s%s", s->pid, s->facts.comm,
-		     reason_sentence(reason), by_call ? ": " : "", by_call ? sysc_name(s->wish->nr) : "");
+		     reason_sentence(reason), by_call ? ": " : "", by_call ? sysc_name(s->request->nr) : "");
 }
 
 void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	struct err e = {0};
 
-	if (orders_refuse_frozen(s, &e) < 0) {
+	if (shepherd_refuse_frozen(s, &e) < 0) {
 		if (s->precopy->state != PRECOPY_READY) /* else its memory has come, and the order waits */
 			shepherd_say_moved(s, &e, 0);
 		retry_after_thaw(s);
@@ -443,4 +448,11 @@ void shepherd_take_home(struct shepherd *s, unsigned reason)
 	if (orders_want_host(s))
 		(void)err_reason(&e, reason, -EAGAIN, "process %d had to come home first", s->pid);
 	shepherd_is_home(s, reason, &e, freeze_ns);
+}
+
+int shepherd_refuse_frozen(const struct shepherd *s, struct err *e)
+{
+	return freezer_holds(s->pid)
+		   ? err_reason(e, REASON_FROZEN, -EBUSY, "process %d cannot come home: " FREEZER_WORDS, s->pid)
+		   : 0;
 }

@@ -10,8 +10,8 @@
 #include "home/core/deputy.h"
 #include "home/signal/ignored_signals.h"
 #include "home/task/remote_memory.h"
-#include "home/core/partial_io.h"
-#include "home/core/restart.h"
+#include "home/call/partial_io.h"
+#include "home/call/restart.h"
 #include "home/signal/jobctl.h"
 #include "home/task/threads.h"
 
@@ -395,7 +395,7 @@ int freeze_outside_vdso(struct shepherd *s, struct err *e)
 
 int freeze_leave(struct deputy *d, const struct regs *regs, uint64_t deadline)
 {
-	int r = partial_begin(d, regs, deadline);
+	int r = partial_resume_at_home(d, regs, deadline);
 
 	remote_memory_needed(d->t.pid, regs);
 	prompt_restore(d->t.pid, &d->prompt);

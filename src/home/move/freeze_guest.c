@@ -5,19 +5,21 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
-#include "home/core/undo.h"
+#include "home/undo/undo.h"
 #include "home/loan/loans.h"
-#include "home/messages.h"
-#include "room.h"
-#include "home/core/calls.h"
+#include "home/host/messages.h"
+#include "home/host/room.h"
+#include "home/call/calls.h"
 #include "comehome.h"
 #include "home/core/deputy.h"
-#include "home/core/link.h"
-#include "home/core/partial_io.h"
-#include "postcopy.h"
-#include "home/loan/signals.h"
+#include "home/transport/link.h"
+#include "home/call/partial_io.h"
+#include "home/memory/postcopy.h"
 #include "home/signal/jobctl.h"
-#include "home/task/threads.h"
+#include "home/call/finish.h"
+#include "home/call/stops.h"
+#include "home/signal/lent_mask.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <string.h>

@@ -10,16 +10,9 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 int shepherd_may_leave(struct shepherd *s, bool dry_run, struct err *e) _must_check_; /* fills s->facts */
 /* After that: as shepherd_leave_home(), into a link of link_new_file(), which it takes on success. */
 int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *e) _must_check_;
-int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		       struct err *e) _must_check_;
-/* An answer of the agent that builds: 0 if it is the one that is wanted. It may be IMAGE_FAIL instead. */
-int shepherd_judge_built(const struct wire_header *h, const uint8_t *body, unsigned wanted, struct err *e) _must_check_;
 /* Waits for IMAGE_READY, sends GO on the link, and waits for STARTED; the second without the first. */
 int shepherd_start_guest(struct shepherd *s, struct link *link, struct err *e) _must_check_;
 int shepherd_go(struct shepherd *s, struct link *link, struct err *e) _must_check_;
 void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order); /* the process is there now */
-/* The next frame of a link whose other end is an agent; dead links are an error. */
-int shepherd_recv(struct link *link, struct wire_header *h, const uint8_t **body, uint64_t deadline_ns,
-		  struct err *e) _must_check_;
 
 #endif

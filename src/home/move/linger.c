@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The process is home, and godwitd knows it. The shepherd stays for threads that make the rest of a call
- * (core/partial_io.c), for those that are late for a move which was given up (freeze.c), and for a process that has
+ * (call/partial_io.c), for those that are late for a move which was given up (freeze.c), and for a process that has
  * lost writes (task/follow.c). Promise: it waits only as long as the thread itself does. Must not: hold up the other
  * threads, or anybody else.
  */
 #include "linger.h"
 #include "home/cache/cache.h"
 #include "home/loan/loans.h"
-#include "home/memory/exclusive_shm.h"
+#include "home/shm/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "home/memory/shared_objects.h"
 #include "home/task/follow.h"
 #include "freeze.h"
 #include "home/memory/leases.h"
-#include "home/core/partial_io.h"
+#include "home/call/partial_io.h"
 
 #include <signal.h>
 #include <sys/prctl.h>

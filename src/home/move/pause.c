@@ -10,8 +10,8 @@
 #include "pause.h"
 #include "freeze.h"
 #include "linger.h"
-#include "home/orders.h"
 #include "home/task/threads.h"
+#include "exit.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -202,8 +202,13 @@ bool pause_step(struct shepherd *s)
 		shepherd_end(s, HELPER_END_HOME, REASON_NO_SUCH_PROCESS, "process %d has ended at home", s->pid);
 	if (p->ordered && clock_mono_ns() >= p->runs_until_ns)
 		hold_threads(s);
-	if (orders_has(s, ORDER_NEW))
-		(void)orders_carry_out(s, ORDER_NEW);
+	return true;
+}
+
+bool pause_continue(struct shepherd *s)
+{
+	const struct pause *p = s->pause;
+
 	if (!p->until_ns)
 		return false;
 	if (clock_mono_ns() >= p->until_ns)

@@ -8,23 +8,27 @@
  */
 #include "relay.h"
 #include "home/memory/leases.h"
-#include "home/messages.h"
+#include "home/host/messages.h"
 #include "retry.h"
 #include "comehome.h"
 #include "home/core/deputy.h"
 #include "leave.h"
-#include "home/core/link.h"
-#include "next_host.h"
-#include "home/orders.h"
-#include "postcopy.h"
-#include "precopy.h"
-#include "spill.h"
+#include "home/transport/link.h"
+#include "home/host/next_host.h"
+#include "home/memory/postcopy.h"
+#include "home/memory/precopy.h"
+#include "home/spill/spill.h"
 #include "home/signal/jobctl.h"
-#include "home/task/threads.h"
 #include "freeze_guest.h"
 #include "home/signal/signals.h"
-#include "home/step.h"
 #include "home/task/maxrss.h"
+#include "home/call/stops.h"
+#include "home/core/home_request.h"
+#include "home/core/transfer.h"
+#include "home/host/status.h"
+#include "home/host/watch.h"
+#include "spill_rounds.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <string.h>
@@ -98,7 +102,7 @@ static void hand_over_signals(struct shepherd *s)
 		if (tracee_stands_before(&d->t) && tracee_poll(&d->t) > 0)
 			s->stopped = d;
 		while (s->stopped)
-			deputy_look(take_ptr(s->stopped));
+			deputy_handle_stop(take_ptr(s->stopped));
 		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is NULL */
 		if (d->state == DEPUTY_IDLE)
 			(void)!deputy_stop(d); /* if it fails, so does the move */
@@ -122,7 +126,7 @@ static bool is_in_call(const struct shepherd *s)
 	for (size_t i = 0; i < s->threads_n; i++) {
 		const struct deputy *d = s->threads[i];
 
-		if (d->unborn || (d->state == DEPUTY_BUSY && !sysc_may_block(d->call.m.nr)))
+		if (d->awaits_guest || (d->state == DEPUTY_BUSY && !sysc_may_block(d->call.m.nr)))
 			return true;
 	}
 	return false;
@@ -246,7 +250,7 @@ int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, str
 		deputy_lost(s, "out of memory");
 	/* What the first host wished for is done; what the guest itself needs it will ask for again. */
 	if (s->retry->timer && !threads_signal_held(s))
-		retry_drop_wish(s);
+		retry_cancel_request(s);
 	retry_forget(s);
 	resume_deputies(s);
 	shepherd_watch_link(s);

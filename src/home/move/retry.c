@@ -16,9 +16,9 @@
  */
 #include "retry.h"
 #include "home/core/deputy.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
 #include "home/memory/leases.h"
-#include "home/task/threads.h"
-#include "home/step.h"
 
 #include "base/clock.h"
 #include "base/fault.h"
@@ -27,16 +27,8 @@
 
 #define FIRST_NS (100 * NSEC_PER_MSEC)
 #define PAUSE_MAX_NS (5 * NSEC_PER_SEC)
-#define THAW_LOOK_NS (500 * NSEC_PER_MSEC)
+#define THAW_POLL_NS (500 * NSEC_PER_MSEC)
 #define LIMIT_NS (60 * NSEC_PER_SEC)
-
-void retry_forget(struct shepherd *s)
-{
-	loop_remove(s->retry->timer);
-	s->retry->timer = NULL;
-	s->retry->failed = 0;
-	s->retry->since_ns = 0;
-}
 
 static void on_pause_end(void *arg)
 {
@@ -56,23 +48,23 @@ static void begin_pause(struct shepherd *s, uint64_t ns)
  * short of memory asks again, and its kernel has the last word. */
 static bool can_stay(const struct shepherd *s)
 {
-	unsigned reason = s->wish->reason;
+	unsigned reason = s->request->reason;
 
 	return !threads_signal_held(s) &&
-	       (s->wish->optional || shepherd_on_disk(s) || reason == REASON_EVICTED || reason == REASON_LEAVING ||
+	       (s->request->optional || shepherd_on_disk(s) || reason == REASON_EVICTED || reason == REASON_LEAVING ||
 		reason == REASON_HOST_MEMORY || reason == REASON_LIMIT);
 }
 
-void retry_drop_wish(struct shepherd *s)
+void retry_cancel_request(struct shepherd *s)
 {
-	shepherd_drop_wish(s);
+	shepherd_cancel_home(s);
 	leases_broken(s); /* the kernel tells of a writer only once, perhaps while that wish stood */
 }
 
 void retry_drop_signal(struct shepherd *s)
 {
-	if (s->wish->reason == REASON_SIGNAL)
-		retry_drop_wish(s);
+	if (s->request->reason == REASON_SIGNAL)
+		retry_cancel_request(s);
 }
 
 static void give_up(struct shepherd *s, const struct err *why)
@@ -84,9 +76,9 @@ static void give_up(struct shepherd *s, const struct err *why)
 		(void)snprintf(text, sizeof(text), "it cannot be taken home: %s", why->text);
 		deputy_lost(s, text);
 	}
-	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->wish->reason),
+	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->request->reason),
 		 why->text);
-	retry_drop_wish(s);
+	retry_cancel_request(s);
 }
 
 void retry_later(struct shepherd *s, const struct err *why)
@@ -95,7 +87,7 @@ void retry_later(struct shepherd *s, const struct err *why)
 
 	loop_remove(s->retry->timer);
 	s->retry->timer = NULL;
-	if (!s->wish->stands)
+	if (!s->request->pending)
 		return;
 	if (!s->retry->since_ns)
 		s->retry->since_ns = now;
@@ -110,6 +102,6 @@ void retry_later(struct shepherd *s, const struct err *why)
 void retry_after_thaw(struct shepherd *s)
 {
 	retry_forget(s);
-	if (s->wish->stands)
-		begin_pause(s, THAW_LOOK_NS);
+	if (s->request->pending)
+		begin_pause(s, THAW_POLL_NS);
 }

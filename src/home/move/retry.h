@@ -5,16 +5,9 @@
 
 #include "home/core/shepherd.h"
 
-struct retry {
-	struct loop_watch *timer; /* ends the pause; NULL: there is none */
-	unsigned failed; /* tries */
-	uint64_t since_ns; /* the first of them */
-};
-
 void retry_later(struct shepherd *s, const struct err *why); /* a coming home has failed, the guest runs again */
 void retry_after_thaw(struct shepherd *s); /* it was not tried, and that time does not count */
 void retry_drop_signal(struct shepherd *s); /* the wish that a signal has caused which is no longer held */
-void retry_drop_wish(struct shepherd *s); /* the guest stays away, unless somebody else waits for it */
-void retry_forget(struct shepherd *s); /* the wish is void, or granted */
+void retry_cancel_request(struct shepherd *s); /* the guest stays away, unless somebody else waits for it */
 
 #endif

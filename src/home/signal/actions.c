@@ -42,14 +42,14 @@ static uint32_t signal_of(const struct deputy *d, unsigned i)
 /* In the mailbox's room, far behind the buffer of the call. */
 static size_t place_of(unsigned i)
 {
-	return MAILBOX_ROOM - (i + 1) * sizeof(struct sigframe_action);
+	return MAILBOX_BUFFER_BYTES - (i + 1) * sizeof(struct sigframe_action);
 }
 
 struct mailbox_row actions_question(const struct deputy *d, unsigned i)
 {
 	uint64_t room;
 
-	(void)mailbox_room(d, &room);
+	(void)mailbox_buffer(d, &room);
 	return (struct mailbox_row){.nr = SYS_rt_sigaction,
 				    .args = {signal_of(d, i), 0, room + place_of(i), KERNEL_SIGSET_BYTES}};
 }
@@ -60,7 +60,7 @@ int actions_tell(struct deputy *d)
 	struct wire_actions m = {.seq = d->call.m.seq, .actions = {.items = all, .count = 2}};
 	unsigned n = mailbox_answered(d);
 	uint64_t at;
-	const uint8_t *room = mailbox_room(d, &at);
+	const uint8_t *room = mailbox_buffer(d, &at);
 
 	for (unsigned i = 0; i < n; i++) {
 		struct sigframe_action x;

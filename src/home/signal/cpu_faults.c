@@ -8,8 +8,8 @@
 #include "cpu_faults.h"
 #include "home/core/deputy.h"
 #include "signals.h"
-#include "home/step.h"
-#include "home/task/threads.h"
+#include "home/core/home_request.h"
+#include "stop.h"
 
 #include <errno.h>
 #include <string.h>
@@ -65,7 +65,7 @@ int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	d = threads_find(s, (pid_t)m.tid);
-	if (!d || d->unborn || d->state == DEPUTY_BUSY || m.info.len != sizeof(info))
+	if (!d || d->awaits_guest || d->state == DEPUTY_BUSY || m.info.len != sizeof(info))
 		return -EPROTO;
 	memcpy(&info, m.info.data, sizeof(info));
 	if (!is_fault(&info))

@@ -13,7 +13,7 @@
 #include "home/core/deputy.h"
 #include "home/core/mailbox.h"
 #include "signals.h"
-#include "home/step.h"
+#include "home/core/home_request.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -13,13 +13,13 @@
  *
  * What a thread's deputy may be in, and what the host was told last (head.stopped):
  *
- *   group_stop  stood  told
- *   no          no     runs     the process runs
- *   yes         no     runs     a stop was seen: HALT is due, at once, also during a move
- *   yes         yes    stopped  it is stopped; the deputy listens for SIGCONT, or stands for a step of ours
- *   no          yes    stopped  SIGCONT was seen: the thread takes the signals that have waited; then "stood" ends
- *   no          no     stopped  it waits for other threads; the last one has the host told that the process runs
- *   yes         no     stopped  meanwhile a further stop was seen: "stood" begins again
+ *   group_stop  was_stopped  told
+ *   no          no           runs     the process runs
+ *   yes         no           runs     a stop was seen: HALT is due, at once, also during a move
+ *   yes         yes          stopped  it is stopped; the deputy listens for SIGCONT, or stands for a step of ours
+ *   no          yes          stopped  SIGCONT was seen: the thread takes the signals that have waited; then was_stopped
+ * ends no          no           stopped  it waits for other threads; the last one has the host told that the process
+ * runs yes         no           stopped  meanwhile a further stop was seen: was_stopped begins again
  *
  * A signal cannot be handed over while the guest is frozen. So a SIGCONT that meets a move leaves its threads in the
  * fourth row until the move has ended, one way or the other, and every deputy becomes idle again. A guest that is built
@@ -27,13 +27,10 @@
  * move.
  */
 #include "jobctl.h"
-#include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/core/link.h"
-#include "home/dispatch.h"
-#include "home/loan/loans.h"
+#include "home/transport/link.h"
 #include "signals.h"
-#include "home/core/heartbeat.h"
+#include "home/transport/heartbeat.h"
 
 #include "base/clock.h"
 #include "base/fault.h"
@@ -41,7 +38,7 @@
 
 int jobctl_tell_again(struct shepherd *s)
 {
-	int r = loans_before_news(s);
+	int r = signals_before_event(s);
 
 	if (r == 0)
 		r = wire_halt_encode(&(struct wire_halt){.stopped = s->head.stopped}, link_out(s->link));
@@ -51,26 +48,26 @@ int jobctl_tell_again(struct shepherd *s)
 /* A thread in a call takes what has waited before the call returns, and does not make a step until then. */
 static bool is_stopped(const struct deputy *d)
 {
-	return d->t.group_stop || (d->stood && d->state != DEPUTY_BUSY);
+	return d->t.group_stop || (d->was_stopped && d->state != DEPUTY_BUSY);
 }
 
 void jobctl_begin(struct shepherd *s, bool stopped)
 {
 	s->head.stopped = stopped;
 	for (size_t i = 0; i < s->threads_n; i++) {
-		s->threads[i]->stood = stopped;
+		s->threads[i]->was_stopped = stopped;
 		signals_do_not_count(s->threads[i]); /* the time of a stop is not a handler's */
 	}
 }
 
 /* The stop that one thread tells of may be over, and others may have passed their SIGCONT already: then nothing else
- * would wake them to end "stood". Asking once is not enough, as the stop for a signal uses up an interrupt. */
+ * would wake them to end was_stopped. Asking once is not enough, as the stop for a signal uses up an interrupt. */
 void jobctl_wake(struct shepherd *s)
 {
 	for (size_t i = 0; s->head.stopped && i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
-		if (d->stood && d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING && !d->t.asked)
+		if (d->was_stopped && d->state == DEPUTY_IDLE && d->t.stop == TRACEE_RUNNING && !d->t.asked)
 			(void)!tracee_interrupt(&d->t); /* killed: its end follows */
 	}
 }
@@ -82,7 +79,7 @@ int jobctl_tell(struct shepherd *s)
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
-		d->stood |= s->head.stopped && d->t.group_stop;
+		d->was_stopped |= s->head.stopped && d->t.group_stop;
 		stopped |= is_stopped(d);
 	}
 	/* A process that is being born tells its host once it has a link, by its first way into pause(). */
@@ -118,10 +115,10 @@ static int ask_anew(struct deputy *d)
 /* SIGCONT has come: what has waited for it is handled before the thread makes a step. */
 static int take_waiting(struct deputy *d)
 {
-	int r = d->stood && !d->unborn ? signals_let_in(d) : 0;
+	int r = d->was_stopped && !d->awaits_guest ? signals_let_in(d) : 0;
 
 	if (r == 0 && !d->t.group_stop && !d->signal)
-		d->stood = false;
+		d->was_stopped = false;
 	return r;
 }
 
@@ -129,7 +126,7 @@ int jobctl_wait(struct deputy *d)
 {
 	int r = 0;
 
-	if (!d->t.group_stop && !d->stood) /* another thread may have been the last one that stood */
+	if (!d->t.group_stop && !d->was_stopped) /* another thread may have been the last one that stood */
 		return d->s->head.stopped ? jobctl_tell(d->s) : 0;
 	if (d->t.group_stop && d->t.stop != TRACEE_GROUP)
 		r = ask_anew(d);
@@ -146,7 +143,7 @@ int jobctl_wait(struct deputy *d)
 		r = jobctl_tell(d->s);
 	if (r < 0 || !d->t.group_stop)
 		return r;
-	if (!d->unborn)
+	if (!d->awaits_guest)
 		r = tracee_unmask(&d->t);
 	/* If SIGCONT has come since, it stops anew at once. */
 	if (r == 0)
@@ -157,14 +154,7 @@ int jobctl_wait(struct deputy *d)
 
 int jobctl_ended(struct deputy *d)
 {
-	struct shepherd *s = d->s;
 	int r = take_waiting(d);
 
-	if (r == 0)
-		r = jobctl_tell(s);
-	if (r < 0)
-		return r;
-	if (d->signal) /* home is next */
-		return 0;
-	return call_waits(d) ? call_at_last(d) : deputy_idle(d);
+	return r == 0 ? jobctl_tell(d->s) : r;
 }

@@ -19,15 +19,15 @@
  */
 #include "signals.h"
 #include "home/core/buffers.h"
-#include "home/core/calls.h"
 #include "home/core/deputy.h"
-#include "home/core/link.h"
+#include "home/core/disposition.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
 #include "home/core/mailbox.h"
-#include "home/core/undo.h"
-#include "home/loan/loans.h"
-#include "home/step.h"
-#include "home/task/threads.h"
+#include "home/transport/link.h"
+#include "home/undo/undo.h"
 #include "ignored_signals.h"
+#include "stop.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -40,11 +40,9 @@
 #include "base/clock.h"
 #include "base/fault.h"
 #include "base/file.h"
-#include "base/rlimits.h"
 #include "image/sigframe.h"
 #include "wire/reasons.h"
 
-#define AHEAD_MOST 8 /* signals for a thread that it has not answered by a call or a fault */
 #define COME_NS (2 * NSEC_PER_MSEC) /* for a signal that was seen waiting */
 /* Signals that come faster than they get to the host and back leave a program no time of its own: home they take
  * microseconds. A period is flooded if so many take most of it. */
@@ -56,6 +54,7 @@
 #define REFUSALS_MOST 8 /* of one call or fault, which meets another signal each time; then it is made at home */
 
 struct signals {
+	int (*before_event)(struct shepherd *s);
 	struct shepherd_action actions[_NSIG];
 	siginfo_t passed_on[_NSIG];
 };
@@ -92,9 +91,18 @@ struct deputy_signals {
 	uint64_t left_at; /* t.stops by then */
 };
 
-struct signals *signals_new(void)
+struct signals *signals_new(int (*before_event)(struct shepherd *s))
 {
-	return calloc(1, sizeof(struct signals));
+	struct signals *all = calloc(1, sizeof(*all));
+
+	if (all)
+		all->before_event = before_event;
+	return all;
+}
+
+int signals_before_event(struct shepherd *s)
+{
+	return s->signals->before_event(s);
 }
 
 struct deputy_signals *signals_new_thread(void)
@@ -298,7 +306,7 @@ static int send_signal(struct deputy *d, const struct sigframe_signal *sig)
 				.alt_sp = sig->stack.sp,
 				.alt_size = sig->stack.size,
 				.home_mono_ns = clock_mono_ns()};
-	int r = loans_before_news(d->s);
+	int r = signals_before_event(d->s);
 
 	if (r == 0)
 		r = wire_signal_encode(&m, link_out(d->s->link));
@@ -312,12 +320,6 @@ bool signals_may_hand_over(const struct deputy *d)
 	/* A call that was cut short ends with what it has done before the handler begins: home knows how much. */
 	return !shepherd_moves(s) && !shepherd_on_disk(s) && !shepherd_home_now(s) && !threads_signal_held(s) &&
 	       !d->part.bytes;
-}
-
-/* With SA_NODEFER no mask holds back the next one. What is sent to a silent host would nest there, all at once. */
-static bool piles_up(const struct deputy *d)
-{
-	return d->signals_given >= d->signals_answered + AHEAD_MOST;
 }
 
 /* How the handler begins, and the mask that it has. What the kernel does with SA_RESETHAND is done. 1: a frame that
@@ -584,7 +586,7 @@ int signals_return(struct deputy *d)
 	d->state = DEPUTY_BUSY;
 	d->call.result = 0;
 	d->call.phase = CALL_DONE;
-	return r < 0 ? r : call_finish(d, 0);
+	return r;
 }
 
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n)
@@ -608,48 +610,6 @@ int signals_failed(struct shepherd *s, const uint8_t *body, size_t n)
 	d->state = DEPUTY_HELD;
 	shepherd_want_home(s, REASON_SIGNAL, 0);
 	return 0;
-}
-
-static bool has_signal(uint64_t mask, int sig)
-{
-	return (mask >> (sig - 1)) & 1;
-}
-
-enum verdict { IGNORED, FATAL, STOPS, HANDLED, MATTERS };
-
-/* What the kernel does with the signal: signal(7). */
-static enum verdict disposition_of(const struct deputy *d, const struct inspect *facts, int sig)
-{
-	if (has_signal(facts->sig_caught, sig))
-		return HANDLED;
-	if (has_signal(facts->sig_ignored, sig) && sig != SIGSTOP)
-		return IGNORED;
-	switch (sig) {
-	case SIGCHLD:
-	case SIGURG:
-	case SIGWINCH:
-	case SIGCONT:
-		return IGNORED;
-	case SIGSTOP:
-	case SIGTSTP:
-	case SIGTTIN:
-	case SIGTTOU:
-		return STOPS;
-	case SIGQUIT:
-	case SIGILL:
-	case SIGTRAP:
-	case SIGABRT:
-	case SIGBUS:
-	case SIGFPE:
-	case SIGSEGV:
-	case SIGXCPU:
-	case SIGXFSZ:
-	case SIGSYS:
-		/* A core file needs the memory. */
-		return rlimits_allow_core(d->t.pid) ? MATTERS : FATAL;
-	default:
-		return FATAL;
-	}
 }
 
 static bool sets_action(const struct deputy *d, int sig)
@@ -683,36 +643,19 @@ bool signals_meet_call(const struct deputy *d)
 	return false;
 }
 
-static enum verdict judge_signal(struct deputy *d, int sig)
+static enum disposition judge_signal(struct deputy *d, int sig)
 {
-	enum verdict v;
+	enum disposition v;
 
 	if (sig == SIGKILL)
-		return FATAL;
+		return DISPOSITION_TERMINATE;
 	if (ignored_surely(d, sig))
-		return IGNORED;
+		return DISPOSITION_IGNORE;
 	if (inspect_signals(d->t.pid, &d->s->facts) < 0)
-		return MATTERS;
+		return DISPOSITION_AT_HOME;
 	v = disposition_of(d, &d->s->facts, sig);
-	return (v == FATAL || v == STOPS) && action_changes(d, sig) ? MATTERS : v;
-}
-
-/* Of the signals that the thread would take now the kernel gives the lowest first. Is that one fatal? The thread's own
- * mask counts, not that for our calls. */
-bool signals_fatal_waits(const struct deputy *d)
-{
-	struct inspect now;
-	int sig = tracee_stands_before(&d->t);
-
-	if (inspect_signals(d->t.pid, &now) < 0)
-		return false;
-	if (sig && disposition_of(d, &now, sig) != IGNORED)
-		return disposition_of(d, &now, sig) == FATAL;
-	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
-	for (sig = 1; sig < _NSIG; sig++)
-		if (has_signal(now.sig_waiting, sig) && disposition_of(d, &now, sig) != IGNORED)
-			return disposition_of(d, &now, sig) == FATAL;
-	return false;
+	return (v == DISPOSITION_TERMINATE || v == DISPOSITION_STOP) && action_changes(d, sig) ? DISPOSITION_AT_HOME
+											       : v;
 }
 
 int signals_default_under_way(const struct deputy *d)
@@ -724,64 +667,35 @@ int signals_default_under_way(const struct deputy *d)
 	return d->signals->left_at == d->t.stops ? d->signals->left : 0;
 }
 
-int signals_fatal_first(const struct deputy *d)
-{
-	struct inspect now;
-	uint64_t acting = 0;
-	int sig;
-
-	if (!tracee_signal_waits(&d->t) || inspect_signals(d->t.pid, &now) < 0)
-		return 0;
-	for (sig = 1; sig < _NSIG; sig++)
-		if (has_signal(now.sig_waiting & ~d->t.saved_mask, sig) && disposition_of(d, &now, sig) != IGNORED)
-			acting |= 1ULL << (sig - 1);
-	sig = tracee_first_signal(&d->t, acting);
-	return sig && disposition_of(d, &now, sig) == FATAL ? sig : 0;
-}
-
-int signals_fatal_behind_pile(const struct deputy *d)
-{
-	bool awaits_room = d->s->wish->room.none;
-	struct inspect now;
-
-	if (!d->signal || !(piles_up(d) || awaits_room) || inspect_signals(d->t.pid, &now) < 0)
-		return 0;
-	now.sig_waiting &= ~(d->t.masked ? d->t.saved_mask : now.sig_blocked);
-	for (int sig = 1; sig < _NSIG; sig++)
-		if (has_signal(now.sig_waiting, sig) && disposition_of(d, &now, sig) == FATAL)
-			return sig;
-	return 0;
-}
-
 enum arrival signals_arrived(struct deputy *d)
 {
 	struct shepherd *s = d->s;
-	enum verdict v = judge_signal(d, d->t.sig);
-	bool passed_on = v == HANDLED && signals_pass_on(d);
+	enum disposition v = judge_signal(d, d->t.sig);
+	bool passed_on = v == DISPOSITION_HANDLER && signals_pass_on(d);
 	int r = 0;
 	/* SIGCONT may have undone a stop that nobody has seen but who sent both, and that has ended the call:
 	 * signal(7). */
-	bool ignored = passed_on || (v == IGNORED && d->t.sig != SIGCONT);
+	bool ignored = passed_on || (v == DISPOSITION_IGNORE && d->t.sig != SIGCONT);
 
 	signals_name_sender(d);
-	if (passed_on || v == IGNORED || v == FATAL || v == STOPS) {
+	if (passed_on || v == DISPOSITION_IGNORE || v == DISPOSITION_TERMINATE || v == DISPOSITION_STOP) {
 		d->call.met &= ~(unsigned)CALL_MET_IGNORED;
 		if (d->state == DEPUTY_BUSY && ignored)
 			d->call.met |= CALL_MET_IGNORED;
 		d->signals_ignored += ignored;
-		if (v == IGNORED)
+		if (v == DISPOSITION_IGNORE)
 			ignored_count(d);
-		if (v == FATAL || v == STOPS) {
+		if (v == DISPOSITION_TERMINATE || v == DISPOSITION_STOP) {
 			d->signals->left = d->t.sig;
 			d->signals->left_at = d->t.stops;
 		}
 		mailbox_goes_on(d);
 		/* We drop what is ignored. By the time the kernel looked, another thread might have set a handler. */
 		r = tracee_resume(&d->t, d->state == DEPUTY_BUSY ? TRACEE_TO_SYSCALL : TRACEE_CONT,
-				  passed_on || v == IGNORED ? 0 : d->t.sig);
+				  passed_on || v == DISPOSITION_IGNORE ? 0 : d->t.sig);
 	} else {
 		siginfo_t info = d->t.info;
-		bool give = v == HANDLED && signals_may_hand_over(d) && !piles_up(d), framed = false;
+		bool give = v == DISPOSITION_HANDLER && signals_may_hand_over(d) && !signals_pile_up(d), framed = false;
 
 		if (d->state == DEPUTY_BUSY)
 			r = call_note_result(d);
@@ -791,7 +705,7 @@ enum arrival signals_arrived(struct deputy *d)
 			r = signals_hand_over(d);
 		if (r == 0 && give)
 			return ARRIVAL_GIVEN;
-		if (r == 0 && v == HANDLED) {
+		if (r == 0 && v == DISPOSITION_HANDLER) {
 			r = signals_hold(d);
 			framed = r > 0;
 		}

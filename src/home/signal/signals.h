@@ -17,19 +17,16 @@ enum arrival {
 	ARRIVAL_HELD, /* the process must come home for it */
 };
 
-/* NULL: out of memory. Both are released by free(). */
-struct signals *signals_new(void);
+/* Both return NULL if memory is short, and their results are released by free(). `before_event` runs before each SIGNAL
+ * and HALT. The loans need it, as the guest must not learn of an event while it still answers from older state. They
+ * cannot be called directly: they stop deputies, and so lie above this layer. */
+struct signals *signals_new(int (*before_event)(struct shepherd *s));
 struct deputy_signals *signals_new_thread(void);
+int signals_before_event(struct shepherd *s) _must_check_; /* Calls that function. */
 
 enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a signal */
-bool signals_fatal_waits(const struct deputy *d);
 /* The signal that the thread has taken and that is about to end the process, or to stop it. Else 0. */
 int signals_default_under_way(const struct deputy *d);
-/* It stands, masked. The signal that came first of those that its own mask lets act, if that ends it. Else 0. */
-int signals_fatal_first(const struct deputy *d);
-/* The number of a signal that ends it, if it holds another only because too many are on their way, or because home has
- * no room. Else 0. */
-int signals_fatal_behind_pile(const struct deputy *d);
 /* A signal for the whole process is the first thread's, if that does not block it; but the kernel passes over a thread
  * that stands before its tracer, as the first one does whenever we have it do something (kernel/signal.c,
  * complete_signal()). d stands before one that has a handler. true: the first thread gets it, and d is to go on. */
@@ -58,7 +55,8 @@ bool signals_await_retry(const struct deputy *d); /* its next call should be the
 bool signals_take_retry(struct deputy *d); /* its call has just come. Is it that one? */
 bool signals_meet_call(const struct deputy *d); /* it sets the action of a signal that another thread is taking */
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* as signals_note_answer() */
-int signals_return(struct deputy *d) _must_check_; /* its CALL is rt_sigreturn() */
+/* Restores the mask for the deputy's CALL of rt_sigreturn(). The caller then finishes that call with result 0. */
+int signals_return(struct deputy *d) _must_check_;
 int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
 int signals_set_action(struct deputy *d, int sig, struct sigframe_action action) _must_check_; /* it stands, masked */
 /* It stands. Sets the action again that the signal has: the kernel then drops those that wait, if it is ignored. */

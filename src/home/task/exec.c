@@ -13,8 +13,9 @@
  * when the old memory is gone: the kernel ends the process, and we wait for that instead of answering.
  */
 #include "exec.h"
-#include "home/core/deputy.h"
 #include "follow.h"
+#include "home/core/deputy.h"
+#include "home/core/fate.h"
 
 #include <errno.h>
 #include <string.h>
@@ -25,14 +26,6 @@
 #include "wire/reasons.h"
 
 #define AWAIT_NS (60 * NSEC_PER_SEC)
-
-bool exec_under_way(const struct shepherd *s)
-{
-	const struct deputy *d = s->threads_n ? s->threads[0] : NULL;
-
-	return d && d->state == DEPUTY_BUSY && d->call.phase != CALL_DONE &&
-	       sysc_begins_program(d->call.m.nr, d->call.m.args);
-}
 
 [[noreturn]] static void detach_new_program(struct deputy *d);
 static void detach_new_program(struct deputy *d)

@@ -5,7 +5,6 @@
 
 #include "home/core/shepherd.h"
 
-bool exec_under_way(const struct shepherd *s); /* by the time that it is seen, the memory may be another program's */
 /* The call has ended with ret. Does not return when another program has begun, or the process is ending; 1: the call
  * is to be made at home, without a tracer; 0: it is to be answered. */
 int exec_returned(struct deputy *d, int64_t ret) _must_check_;

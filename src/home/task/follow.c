@@ -47,7 +47,7 @@ static void at_call(struct shepherd *s, pid_t tid)
 	(void)ptrace(PTRACE_SETOPTIONS, tid, 0, OPTIONS);
 	if (ends)
 		(void)!stop_set_first_argument(tid, late_errors_status(call.entry.args[0]));
-	/* The main thread is to end untraced: core/end.c */
+	/* The main thread is to end untraced: end.c */
 	(void)ptrace(ends ? PTRACE_DETACH : PTRACE_SYSCALL, tid, 0, 0);
 }
 

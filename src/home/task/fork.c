@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The guest forks: its deputy does so first, and the child gets a shepherd of its own, which we fork for it.
+ * child_start.c continues in that shepherd.
  * Promise: the child is a real child of the process, with the pid that fork() returns; until the host has said that it
  * has it too, it sleeps with all its signals blocked, and if the host cannot have it, it is taken back with all that
  * its parent could have noticed. Must not: let a process that was not born on the host be seen to have lived.
@@ -13,36 +14,20 @@
  * but may wait for STEP_NS.
  */
 #include "fork.h"
-#include "home/cache/cache.h"
-#include "home/core/absent.h"
 #include "home/core/buffers.h"
-#include "home/core/calls.h"
+#include "home/core/child.h"
+#include "home/core/daemon.h"
 #include "home/core/deputy.h"
-#include "home/core/undo.h"
-#include "home/loan/late_errors.h"
-#include "home/loan/loans.h"
-#include "home/memory/leases.h"
-#include "home/move/leave.h"
-#include "home/core/link.h"
-#include "home/core/mailbox.h"
-#include "home/memory/mappings.h"
-#include "home/orders.h"
-#include "home/move/precopy.h"
-#include "home/signal/signals.h"
-#include "home/step.h"
-#include "home/loan/signals.h"
-#include "threads.h"
+#include "home/core/fate.h"
+#include "home/core/transfer.h"
+#include "home/core/unwind.h"
+#include "home/loan/reply.h"
+#include "home/signal/stop.h"
+#include "home/transport/link.h"
 #include "preexec.h"
-#include "home/move/postcopy.h"
-#include "home/move/retry.h"
-#include "home/core/heartbeat.h"
-#include "maxrss.h"
-#include "home/move/next_host.h"
-#include "home/memory/unmapped.h"
 
 #include <errno.h>
 #include <linux/sched.h>
-#include <poll.h>
 #include <sched.h>
 #include <stddef.h>
 #include <stdlib.h>
@@ -54,8 +39,6 @@
 
 #include "base/clock.h"
 #include "base/fault.h"
-#include "base/file.h"
-#include "base/leases.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "image/handover.h"
@@ -63,7 +46,6 @@
 
 #define STEP_NS (30 * NSEC_PER_SEC) /* a process that has just been made must come to run, where many do */
 #define KNOCK_NS NSEC_PER_SEC
-#define AGAIN_MS 5 /* its agent's greeting may still be on its way to the host's daemon */
 #define FORK_FLAGS \
 	((uint64_t)(CLONE_FS | CLONE_FILES | CLONE_SYSVSEM | CLONE_IO | CLONE_CLEAR_SIGHAND | CLONE_PIDFD | CSIGNAL))
 
@@ -93,200 +75,6 @@ void fork_forget(struct shepherd *s, struct shepherd_child **p)
 	free(c);
 }
 
-/* ---- the new shepherd ----------------------------------------------------------------------------------------- */
-
-static int let_go(struct shepherd *s)
-{
-	struct deputy *d = s->threads[0];
-	int r = deputy_stop(d);
-
-	if (r == 0)
-		r = tracee_mask_all(&d->t);
-	if (r == 0) /* A stale copy of its maker's memory may be large, and postcopy_drop() takes that in steps. */
-		r = s->postcopy->drop || s->postcopy->kept ? absent_prepare(d) : deputy_empty(d);
-	d->unborn = false;
-	return r < 0 ? r : deputy_idle(d);
-}
-
-static int link_up(struct shepherd *s, struct err *e)
-{
-	const struct wire_helper_move order = {.mig = s->birth->mig,
-					       .host = wire_str(s->host),
-					       .address = wire_str(s->address),
-					       .port = s->port,
-					       .link_id = s->birth->link_id,
-					       .psk = {s->birth->psk, sizeof(s->birth->psk)}};
-	uint64_t deadline = clock_mono_ns() + LINK_FIRST_NS;
-	int r;
-
-	while ((r = shepherd_open_link(s, &order, &s->link, e)) < 0 && clock_mono_ns() < deadline) {
-		e->code = 0;
-		(void)poll(NULL, 0, AGAIN_MS);
-	}
-	return r;
-}
-
-static int begin_guest(struct shepherd *s, struct err *e)
-{
-	int r = link_up(s, e);
-
-	if (r == 0 && fault_point(FAULT_SHEP_BIRTH) < 0)
-		r = err_set(e, -EIO, "fault point shep-birth");
-	return r < 0 ? r : shepherd_go(s, s->link, e);
-}
-
-/* *ret: the host's error. False: our maker's shepherd has ended, or says nothing. */
-static bool take_word(struct shepherd *s, int *ret)
-{
-	_cleanup_close_ int fd = s->birth->word;
-
-	s->birth->word = 0;
-	loop_remove(take_ptr(s->birth->watch));
-	return sock_wait(fd, POLLIN, clock_mono_ns() + LINK_FIRST_NS) > 0 &&
-	       recv(fd, ret, sizeof(*ret), MSG_DONTWAIT) == sizeof(*ret);
-}
-
-/* Its agent would wait for the link until its deadline, and with it a maker that has lent the process its memory. */
-void fork_end_unlinked(struct shepherd *s)
-{
-	struct err e = {0};
-	int error;
-
-	if (s->birth->word && take_word(s, &error) && !error && link_up(s, &e) == 0)
-		shepherd_kill_guest(s->link);
-}
-
-/* The host has it, or cannot. */
-static void on_word(void *arg, int fd, uint32_t events)
-{
-	struct shepherd *s = arg;
-	struct err e = {0};
-	int error;
-
-	(void)fd;
-	(void)events;
-	if (!take_word(s, &error))
-		deputy_lost(s, "its maker was lost in the midst of its birth");
-	if (error) {
-		(void)kill(s->pid, SIGKILL);
-		process_ended(s);
-	}
-	if (begin_guest(s, &e) < 0)
-		deputy_lost_for(s, e.reason == REASON_HOST_KILLED ? e.reason : REASON_LINK_LOST, e.text);
-	if (let_go(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
-	shepherd_watch_link(s);
-	shepherd_say_status(s);
-}
-
-/* What was our maker's only, and must not be used: nor may its link be told goodbye. */
-static void forget_maker(struct shepherd *s, bool stale)
-{
-	lease_gate_forked();
-	while (s->children)
-		fork_forget(s, &s->children);
-	link_forget(take_ptr(s->link));
-	s->link_watch = NULL;
-	s->news = false;
-	absent_end();
-	mappings_forget(s);
-	next_host_forget(s);
-	orders_forget(s);
-	heartbeat_forget(s);
-	loop_free(s->loop);
-	s->loop = NULL;
-	s->precopy->late = NULL;
-	memset(s->counts, 0, sizeof(s->counts));
-	signals_forget_actions(s); /* it may have been made without */
-	*s->retry = (struct retry){0};
-	*s->wish = (struct wish){0};
-	end_forget(s);
-	undo_forget(s);
-	mailbox_forget(s);
-	maxrss_forget(s);
-	loans_forget(s);
-	late_errors_forget(s);
-	cache_forget(s);
-	unmapped_forget_maker(s);
-	s->postcopy->dropped.pause = NULL;
-	s->postcopy->dropped.at = s->postcopy->dropped.ns = 0;
-	s->postcopy->drop |= stale || s->precopy->kept;
-	precopy_forget(s);
-	s->calls = s->bytes_in = s->bytes_out = s->rss = s->cpu_us = s->cpu_sys_us = 0;
-	s->state = SHEPHERD_RUNS;
-	s->lets_signal_in = s->trace = s->status_due = false;
-	s->head.used = (struct image_cpu){0};
-	s->head.stopped = false;
-}
-
-/* What its deputy has from its maker's. */
-struct place {
-	struct regs idle_regs;
-	uint64_t scratch, size;
-};
-
-/* All that we know of the process is right for its child, too, but for what is a process's own. */
-static int adopt_child(struct shepherd *s, const struct tracee *t, const struct place *at)
-{
-	struct proc_stat st;
-	struct deputy *d;
-	int r = proc_read_stat(t->pid, &st);
-
-	if (r < 0)
-		return r;
-	for (size_t i = 0; i < s->threads_n; i++) /* its timer was the old loop's */
-		s->threads[i]->signal_timer = NULL;
-	threads_clear(s);
-	d = threads_add(s, t->pid);
-	if (!d)
-		return -ENOMEM;
-	d->t = *t;
-	d->idle_regs = at->idle_regs;
-	d->scratch = at->scratch;
-	d->scratch_size = at->size;
-	d->unborn = true;
-	s->pid = t->pid;
-	s->start_time = st.start_time;
-	s->facts.inner_pid = t->pid;
-	return 0;
-}
-
-[[noreturn]] static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares,
-					       const struct tracee *t, int fd, int helper);
-static void become_child_shepherd(struct shepherd *s, const struct place *at, bool shares, const struct tracee *t,
-				  int fd, int helper)
-{
-	int r;
-
-	prompt_forked(&s->relaxed);
-	s->shares = shares;
-	s->birth->word = fd;
-	r = loop_new(&s->loop);
-	if (r == 0)
-		r = shepherd_begin(s);
-	if (r == 0)
-		r = adopt_child(s, t, at);
-	if (r == 0)
-		r = shepherd_greet(s, helper, s->birth->link_id);
-	if (r == 0 && leases_inherit(s) < 0)
-		shepherd_want_home(s, REASON_SHARED_MEMORY, 0);
-	if (r == 0) {
-		s->birth->watch = loop_add_fd(s->loop, fd, EPOLLIN, on_word, s);
-		r = s->birth->watch ? 0 : -ENOMEM;
-	}
-	if (r < 0) {
-		end_lost_child(t->pid);
-		log_error("process %d has no shepherd: %s", t->pid, strerror(-r));
-		_exit(1);
-	}
-	/* Either fails when it has just been killed. */
-	if (tracee_hold_end(main_tracee(s)) < 0 || deputy_idle(s->threads[0]) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
-	shepherd_unwind(); /* else each generation would stand on the stack of all earlier ones */
-}
-
-/* ---- the old one ---------------------------------------------------------------------------------------------- */
-
 static int say_forked(struct deputy *d, const struct shepherd_child *c)
 {
 	struct shepherd *s = d->s;
@@ -294,9 +82,9 @@ static int say_forked(struct deputy *d, const struct shepherd_child *c)
 				.tid = d->t.pid,
 				.pid = c->pid,
 				.pidfd = c->pidfd,
-				.mig = s->birth->mig,
-				.link_id = s->birth->link_id,
-				.psk = {s->birth->psk, sizeof(s->birth->psk)}};
+				.mig = s->forked->mig,
+				.link_id = s->forked->link_id,
+				.psk = {s->forked->psk, sizeof(s->forked->psk)}};
 	int r = wire_forked_encode(&m, link_out(s->link));
 
 	return r < 0 ? r : shepherd_send(s);
@@ -354,15 +142,13 @@ static bool has_missed_signal(const struct deputy *d, const struct tracee *child
 
 int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c)
 {
-	const struct place at = {of->idle_regs, of->scratch, of->scratch_size};
 	struct tracee t = *child;
 	struct shepherd *s = of->s;
-	bool shares = c->shares;
 	struct handover h;
 	struct err e = {0};
 	int r;
 
-	if (getrandom(s->birth, offsetof(struct birth, watch), 0) != offsetof(struct birth, watch))
+	if (getrandom(s->forked, offsetof(struct fork_state, watch), 0) != offsetof(struct fork_state, watch))
 		return -EIO;
 	r = handover_fork(&t, &h, &e);
 	if (r < 0) {
@@ -371,9 +157,12 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 		return r;
 	}
 	if (h.new_process) {
-		forget_maker(s, c->stale); /* first: a file that the maker closes next must not stay open here */
-		handover_confirm(&h);
-		become_child_shepherd(s, &at, shares, &t, h.fd, h.daemon);
+		s->forked->start = (struct child_start){
+		    h, t, of->idle_regs, of->scratch, of->scratch_size, c->shares, c->stale};
+		s->forked->pending = true;
+		/* main.c continues with child_start.c. Otherwise each generation would run on the stack of all earlier
+		 * ones. */
+		shepherd_unwind();
 	}
 	*child = t;
 	c->fd = h.fd;

@@ -2,7 +2,7 @@
 /* See limit.h, and kernel/time/posix-cpu-timers.c, check_process_timers(): SIGXCPU at the soft limit and then each
  * second, for which the kernel raises it, and SIGKILL at the hard one. */
 #include "limit.h"
-#include "home/step.h"
+#include "home/core/home_request.h"
 
 #include <signal.h>
 #include <sys/resource.h>

@@ -9,6 +9,7 @@
  */
 #include "maxrss.h"
 #include "home/core/deputy.h"
+#include "home/signal/stop.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>

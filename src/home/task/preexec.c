@@ -17,14 +17,13 @@
  */
 #include "preexec.h"
 #include "home/core/buffers.h"
-#include "home/core/calls.h"
+#include "home/core/child.h"
 #include "home/core/deputy.h"
-#include "home/core/link.h"
+#include "home/core/disposition.h"
+#include "home/core/fate.h"
 #include "home/memory/map.h"
-#include "home/messages.h"
-#include "home/step.h"
+#include "home/transport/stats.h"
 #include "maxrss.h"
-#include "home/signal/signals.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -34,18 +33,14 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
-#include <unistd.h>
 
 #include "base/clock.h"
-#include "base/fault.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "image/procfs_live.h"
 
 #define QUICK_NS (500 * NSEC_PER_USEC) /* so long is its call waited for before others get their turn */
-#define LEAVE_NS (30 * NSEC_PER_SEC) /* where many processes run, a new one must wait for its turn */
 #define AGAIN_MS 20
-#define LOOK_NS (5 * NSEC_PER_MSEC)
 #define WATCH_NS (2 * NSEC_PER_MSEC)
 
 static void on_watch_time(void *arg)
@@ -53,7 +48,7 @@ static void on_watch_time(void *arg)
 	struct deputy *d = arg;
 
 	d->signal_timer = NULL;
-	d->s->news = true; /* preexec_look() */
+	d->s->stop_pending = true; /* preexec_look() */
 }
 
 /* Nothing tells a tracer of a signal for a task that stands. */
@@ -78,7 +73,7 @@ int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_
 	d->idle_regs = maker->idle_regs;
 	d->scratch = maker->scratch;
 	d->scratch_size = maker->scratch_size;
-	d->unborn = true;
+	d->awaits_guest = true;
 	buf_init(&d->segments, 0);
 	buf_init(&d->answer, 0);
 	m.mask = t->saved_mask;
@@ -118,7 +113,7 @@ void preexec_kill(struct shepherd_child *c)
 	struct tracee *t = &c->young->t;
 
 	(void)kill(c->pid, SIGKILL);
-	while (t->stop != TRACEE_ENDED && tracee_wait(t, clock_mono_ns() + LEAVE_NS) == 0)
+	while (t->stop != TRACEE_ENDED && tracee_wait(t, clock_mono_ns() + YOUNG_LEAVE_NS) == 0)
 		;
 }
 
@@ -136,9 +131,9 @@ static int forget_ended(struct shepherd *s, struct shepherd_child *c)
 static int say_grown(struct shepherd *s, const struct shepherd_child *c)
 {
 	struct wire_young_grown m = {.pid = c->pid,
-				     .mig = s->birth->mig,
-				     .link_id = s->birth->link_id,
-				     .psk = {s->birth->psk, sizeof(s->birth->psk)}};
+				     .mig = s->forked->mig,
+				     .link_id = s->forked->link_id,
+				     .psk = {s->forked->psk, sizeof(s->forked->psk)}};
 	int r = wire_young_grown_encode(&m, link_out(s->link));
 
 	return r;
@@ -182,7 +177,7 @@ static int set_actions(struct shepherd_child *c)
 static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
 {
 	struct tracee *t = &c->young->t;
-	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
+	uint64_t deadline = clock_mono_ns() + YOUNG_LEAVE_NS;
 	int r = tracee_set_mask(t, ~(1ULL << (sig - 1)));
 
 	while (r == 0 && t->stop != TRACEE_ENDED) {
@@ -201,7 +196,7 @@ static int end_by_signal(struct shepherd *s, struct shepherd_child *c, int sig)
 static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 {
 	struct regs regs = deputy_asleep(c->young);
-	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
+	uint64_t deadline = clock_mono_ns() + YOUNG_LEAVE_NS;
 	int r, fatal;
 
 	r = set_actions(c);
@@ -593,26 +588,11 @@ int preexec_call_at_end(struct shepherd *s, const uint8_t *body, size_t n)
 	return wire_call_decode(&m, body, n) == 0 ? preexec_call(s, &m) : 0;
 }
 
-int preexec_leave(struct shepherd *s)
+int preexec_ask_all_to_grow(struct shepherd *s)
 {
-	uint64_t deadline = clock_mono_ns() + LEAVE_NS;
-	struct wire_header h;
-	const uint8_t *body;
-	struct err e = {0};
 	int r = 0;
 
 	for (const struct shepherd_child *c = s->children; r == 0 && c; c = c->next)
 		r = c->young ? ask_to_grow(s, c->pid) : 0;
-	while (r == 0 && preexec_any(s)) {
-		r = link_flush_wait(s->link, clock_mono_ns() + LOOK_NS, &e);
-		if (r == 0)
-			r = link_recv_wait(s->link, clock_mono_ns() + LOOK_NS, &h, &body, &e);
-		if (r > 0)
-			r = shepherd_frame(s, &h, body) == -EPROTO ? -EPROTO : 0;
-		else if (r == -ETIMEDOUT && clock_mono_ns() < deadline)
-			r = 0;
-		if (r == 0)
-			r = preexec_look(s); /* one may be in a call */
-	}
 	return r;
 }

@@ -5,6 +5,9 @@
 
 #include "fork.h"
 
+/* This timeout is long because a new process must wait for its turn where many run. */
+#define YOUNG_LEAVE_NS (30 * NSEC_PER_SEC)
+
 /* The child stands at its birth, traced by us, in s->children. 1: it is ours to look after, and the host has been told;
  * 0: the host does not know such. */
 int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c) _must_check_;
@@ -12,23 +15,14 @@ void preexec_release(struct shepherd_child *c); /* forgets it; the process stays
 void preexec_kill(struct shepherd_child *c); /* the host could not make it: nothing of it is left but the zombie */
 
 int preexec_call(struct shepherd *s, const struct wire_call *m) _must_check_; /* -EPROTO: there is none of that id */
-/* Is one of them young, or about to get its helpers? */
-static inline bool preexec_any(const struct shepherd *s)
-{
-	const struct shepherd_child *c = s->children;
-
-	while (c && !c->young && c->fd < 0)
-		c = c->next;
-	return c;
-}
 int preexec_look(struct shepherd *s); /* one of them may have stopped or ended, or have a signal */
 int preexec_grows(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWS */
 int preexec_gone(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
 int preexec_peak(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_PEAK */
 int preexec_masks(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_MASK */
 int preexec_action(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_ACTION */
-/* The maker has ended, or executes a program: all get them, and the host the time that this takes it. */
-int preexec_leave(struct shepherd *s) _must_check_;
 int preexec_call_at_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CALL, meanwhile */
+/* Queues YOUNG_WANTED for every young child, so that each gets helpers of its own. */
+int preexec_ask_all_to_grow(struct shepherd *s) _must_check_;
 
 #endif

@@ -12,9 +12,8 @@
  * back, which also delays SIGKILL and breaks taskset(1).
  */
 #include "task_state.h"
-#include "home/core/link.h"
+#include "home/transport/link.h"
 #include "remote_memory.h"
-#include "threads.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -95,7 +94,7 @@ static char state_at_home(struct shepherd *s, pid_t tid)
 
 	if (d && (d->t.group_stop || s->head.stopped))
 		return 'T';
-	if (d && d->unborn)
+	if (d && d->awaits_guest)
 		return 'R';
 	if (d && s->link && d->state != DEPUTY_BUSY)
 		return 0;

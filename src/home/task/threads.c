@@ -6,19 +6,16 @@
  */
 #include "threads.h"
 #include "home/core/buffers.h"
-#include "home/core/calls.h"
-#include "home/core/deputy.h"
-#include "home/signal/jobctl.h"
 #include "home/core/mailbox.h"
-#include "procfs.h"
+#include "home/loan/reply.h"
+#include "home/signal/jobctl.h"
 #include "home/signal/signals.h"
+#include "home/signal/stop.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
-
-#include "base/clock.h"
 
 static void free_deputy(struct deputy *d)
 {
@@ -41,7 +38,7 @@ struct deputy *threads_add(struct shepherd *s, pid_t tid)
 		return NULL;
 	d->image = calloc(1, sizeof(*d->image));
 	d->signals = signals_new_thread();
-	d->view = procfs_new_thread();
+	d->view = calloc(1, sizeof(*d->view));
 	if (!d->image || !d->signals || !d->view) {
 		free_deputy(d);
 		return NULL;
@@ -54,15 +51,6 @@ struct deputy *threads_add(struct shepherd *s, pid_t tid)
 	buf_init(&d->answer, 0);
 	s->threads[s->threads_n++] = d;
 	return d;
-}
-
-struct deputy *threads_find(struct shepherd *s, pid_t tid)
-{
-	for (size_t i = 0; i < s->threads_n; i++) {
-		if (s->threads[i]->t.pid == tid)
-			return s->threads[i];
-	}
-	return NULL;
 }
 
 void threads_remove(struct deputy *d)
@@ -90,15 +78,6 @@ void threads_clear(struct shepherd *s)
 		threads_remove(s->threads[s->threads_n - 1]);
 }
 
-bool threads_signal_held(const struct shepherd *s)
-{
-	for (size_t i = 0; i < s->threads_n; i++) {
-		if (deputy_is_held(s->threads[i]))
-			return true;
-	}
-	return false;
-}
-
 /* The new task stands where its maker stood, and has not made a step. */
 static int adopt_thread(struct deputy *maker, pid_t tid)
 {
@@ -114,7 +93,7 @@ static int adopt_thread(struct deputy *maker, pid_t tid)
 	if (r < 0)
 		return r;
 	d->idle_regs = maker->idle_regs;
-	d->unborn = true;
+	d->awaits_guest = true;
 	return deputy_idle(d);
 }
 
@@ -186,9 +165,9 @@ int thread_born(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	d = threads_find(s, (pid_t)m.tid);
-	if (!d || !d->unborn)
+	if (!d || !d->awaits_guest)
 		return -EPROTO;
-	d->unborn = false;
+	d->awaits_guest = false;
 	if (shepherd_moves(s)) /* it gets its own mask when it goes on */
 		return 0;
 	r = deputy_stop(d);
@@ -204,7 +183,7 @@ int thread_end(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	d = threads_find(s, (pid_t)m.tid);
-	if (!d || !d->unborn)
+	if (!d || !d->awaits_guest)
 		return -EPROTO;
 	r = deputy_stop(d);
 	if (r == 0)

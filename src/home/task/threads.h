@@ -4,21 +4,24 @@
 #define GODWIT_HOME_THREADS_H
 
 #include "home/core/deputy.h"
+#include "image/procfs.h"
 
 struct deputy *threads_add(struct shepherd *s, pid_t tid); /* NULL: out of memory */
-struct deputy *threads_find(struct shepherd *s, pid_t tid);
 void threads_remove(struct deputy *d); /* frees it */
 void threads_clear(struct shepherd *s);
-static inline bool deputy_is_held(const struct deputy *d) /* at a signal that has to be given at home */
-{
-	return d->signal != SIGNAL_NONE || d->no_stack;
-}
-bool threads_signal_held(const struct shepherd *s); /* is there such a one? */
 /* The deputy stands: it makes a thread, or ends, as its CALL says, and answers it. */
 int thread_create(struct deputy *d) _must_check_;
 int thread_exit(struct deputy *d, int64_t status) _must_check_;
 /* THREAD_BORN: it is on the host; THREAD_END: it did not come to be there. */
 int thread_born(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
 int thread_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
+
+/* The file of /proc that a thread's call reads, if it is one that tells of the process. */
+struct deputy_view {
+	bool moves; /* the read moves the position */
+	int fd;
+	uint64_t pos;
+	struct view of;
+};
 
 #endif

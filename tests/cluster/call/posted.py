@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Calls that a deputy takes from its mailbox, without a stop: src/home/core/mailbox.c. And what young children do without a trip.
+"""Calls that a deputy takes from its mailbox, without a stop: src/home/call/post.c. And what young children do without a trip.
 
 All programs of tests/programs make such calls too, once they have made a few others.
 """

@@ -313,7 +313,7 @@ print(look(p, range(4)))
 pause()
 print(mapped(fd, 2, R, PRIVATE | FIXED, p + PAGE, 8) == p + PAGE, look(p, range(4)))
 '''),
-    # Where the deputy has the memory that it makes calls with (src/home/core/calls.c): its own, which can go elsewhere, ...
+    # Where the deputy has the memory that it makes calls with (src/home/core/buffers.c): its own, which can go elsewhere, ...
     'scratch': (0, None, '''
 at = 0x200000000000 + os.getpid() % 1024 * (64 << 20)
 pause()

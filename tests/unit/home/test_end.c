@@ -12,22 +12,27 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "home/move/comehome.h"
-#include "home/core/deputy.h"
-#include "home/task/exec.h"
-#include "home/task/fork.h"
 #include "home/cache/cache.h"
+#include "home/child_start.h"
+#include "home/core/child.h"
+#include "home/core/daemon.h"
+#include "home/core/deputy.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
+#include "home/core/tty_notice.h"
+#include "home/core/unwind.h"
+#include "home/end.h"
+#include "home/host/messages.h"
 #include "home/loan/late_errors.h"
 #include "home/loan/loans.h"
 #include "home/memory/leases.h"
-#include "home/core/link.h"
-#include "../../../src/home/messages.h"
-#include "../../../src/home/orders.h"
-#include "home/move/postcopy.h"
-#include "../../../src/home/step.h"
-#include "home/core/tty_notice.h"
-#include "home/core/undo.h"
+#include "home/memory/postcopy.h"
+#include "home/move/comehome.h"
+#include "home/move/exit.h"
+#include "home/task/exec.h"
 #include "home/task/preexec.h"
+#include "home/transport/link.h"
+#include "home/undo/undo.h"
 
 static struct {
 	char did[200];
@@ -68,11 +73,16 @@ void exec_await(struct shepherd *s)
 		process_executed(s);
 }
 
-int preexec_leave(struct shepherd *s)
+int preexec_ask_all_to_grow(struct shepherd *s)
 {
 	did("children");
 	if (now.link_fails)
 		deputy_lost(s, "the link has failed");
+	return 0;
+}
+
+int preexec_look(struct shepherd *s)
+{
 	return 0;
 }
 
@@ -122,7 +132,7 @@ void leases_drop(struct shepherd *s)
 {
 }
 
-void fork_end_unlinked(struct shepherd *s)
+void child_end_unlinked(struct shepherd *s)
 {
 }
 
@@ -134,7 +144,7 @@ void postcopy_forget(struct shepherd *s)
 {
 }
 
-void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t begun_ns, int64_t ret,
+void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t started_ns, int64_t ret,
 		       struct wire_bytes answer)
 {
 }

@@ -11,37 +11,43 @@
 #include <cmocka.h>
 
 #include "home/cache/cache.h"
-#include "home/dispatch.h"
-#include "home/loan/loans.h"
-#include "home/messages.h"
-#include "home/memory/exclusive_shm.h"
-#include "home/core/calls.h"
-#include "home/move/comehome.h"
-#include "home/signal/cpu_faults.h"
+#include "home/call/calls.h"
+#include "home/call/dispatch.h"
+#include "home/call/finish.h"
+#include "home/call/object_access.h"
+#include "home/call/partial_io.h"
+#include "home/call/procfs.h"
+#include "home/call/stops.h"
 #include "home/core/deputy.h"
-#include "home/memory/file_pages.h"
-#include "home/task/fork.h"
-#include "home/move/freeze_guest.h"
-#include "home/core/heartbeat.h"
-#include "home/core/link.h"
-#include "home/task/maxrss.h"
-#include "home/move/next_host.h"
-#include "home/core/partial_io.h"
-#include "home/move/postcopy.h"
-#include "home/move/precopy.h"
-#include "home/move/spill.h"
-#include "home/task/procfs.h"
-#include "home/memory/shared_objects.h"
-#include "home/core/stats.h"
-#include "home/core/undo.h"
-#include "home/signal/jobctl.h"
-#include "home/signal/signals.h"
-#include "home/memory/dedup.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
+#include "home/host/messages.h"
+#include "home/host/next_host.h"
+#include "home/host/ping.h"
+#include "home/host/room.h"
+#include "home/loan/loans.h"
 #include "home/loan/signals.h"
-#include "home/memory/unmapped.h"
-#include "home/step.h"
-#include "home/task/threads.h"
+#include "home/memory/dedup.h"
+#include "home/memory/file_pages.h"
+#include "home/memory/postcopy.h"
+#include "home/memory/precopy.h"
+#include "home/move/comehome.h"
+#include "home/move/freeze_guest.h"
+#include "home/shm/exclusive_shm.h"
+#include "home/signal/cpu_faults.h"
+#include "home/signal/jobctl.h"
+#include "home/signal/lent_mask.h"
+#include "home/signal/signals.h"
+#include "home/signal/stop.h"
+#include "home/spill/spill.h"
+#include "home/task/fork.h"
+#include "home/task/maxrss.h"
 #include "home/task/preexec.h"
+#include "home/task/threads.h"
+#include "home/transport/fatal_signal.h"
+#include "home/transport/heartbeat.h"
+#include "home/transport/stats.h"
+#include "home/undo/undo.h"
 
 static struct {
 	char did[400], end[300];
@@ -134,11 +140,11 @@ int next_host_pass_on(struct shepherd *s, const struct wire_header *h, const uin
 		did(word);                                          \
 		return now.error;                                   \
 	}
-HANDLER(call_begin, "begin")
+HANDLER(call_receive, "begin")
 HANDLER(call_refuse, "refuse")
 HANDLER(preexec_call_at_end, "young call")
 HANDLER(file_pages_give, "file pages")
-HANDLER(heartbeat_answered, "pong")
+HANDLER(ping_answered, "pong")
 HANDLER(maxrss_told, "peak")
 HANDLER(postcopy_give, "give")
 HANDLER(precopy_vmas, "room")
@@ -154,7 +160,7 @@ HANDLER(preexec_grows, "young grows")
 HANDLER(preexec_peak, "young peak")
 HANDLER(preexec_gone, "young gone")
 HANDLER(procfs_told, "view")
-HANDLER(unmapped_told, "unmapped")
+HANDLER(call_after_unmapped, "unmapped")
 HANDLER(object_access, "semaphore")
 
 bool signal_loan_is_out(const struct shepherd *unused)
@@ -178,11 +184,6 @@ HANDLER(cache_wanted, "names wanted")
 HANDLER(exclusive_shm_written, "mapped")
 HANDLER(signals_failed, "failed")
 HANDLER(cpu_fault_arrives, "trap")
-
-int stats_tell_host(struct shepherd *s)
-{
-	return 0;
-}
 
 int deputy_stop(struct deputy *d)
 {
@@ -249,15 +250,11 @@ void shepherd_drain_image(struct shepherd *s)
 		return (type)0;  \
 	}
 UNUSED(int, link_recv_wait, struct link *l, uint64_t deadline, struct wire_header *h, const uint8_t **b, struct err *e)
-UNUSED(int, link_fd, const struct link *l)
-UNUSED(const char *, link_found_at, const struct link *l, uint16_t *port)
-UNUSED(int, link_last, struct link *l, const struct link_way *way, struct err *e)
 UNUSED(uint64_t, heartbeat_patience_ns, const struct shepherd *s)
 UNUSED(uint64_t, heartbeat_wait_ns, const struct shepherd *s)
 UNUSED(int, undo_set_masks, struct shepherd *s, uint64_t besides)
 UNUSED(bool, spill_is_wanted, struct shepherd *s)
 UNUSED(int, spill_told, struct shepherd *s, const uint8_t *body, size_t n)
-UNUSED(int, postcopy_watch, struct shepherd *s)
 UNUSED(bool, deputy_ends, const struct shepherd *s)
 UNUSED(bool, deputy_obeys_end, struct shepherd *s)
 UNUSED(int, postcopy_drop, struct shepherd *s)
@@ -270,8 +267,6 @@ UNUSED(void, exclusive_shm_attend, struct shepherd *s)
 NOTHING(link_replay, struct link *l)
 NOTHING(undo_note_effect, struct shepherd *s, enum effect effect, const char *detail)
 NOTHING(undo_note_guest_lives, struct shepherd *s)
-NOTHING(heartbeat_begin, struct shepherd *s)
-NOTHING(heartbeat_soon, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)
 NOTHING(postcopy_settle, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
@@ -285,11 +280,6 @@ NOTHING(heartbeat_heard, struct shepherd *s)
 NOTHING(heartbeat_blame_home, struct shepherd *s)
 
 void heartbeat_give_up(struct shepherd *s)
-{
-	deputy_lost(s, "");
-}
-
-void postcopy_lost(struct shepherd *s, const char *why)
 {
 	deputy_lost(s, "");
 }

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "home/core/mailbox.c" /* NOLINT(bugprone-suspicious-include): its memory is ours here */
+#include "home/call/post.c" /* NOLINT(bugprone-suspicious-include): its memory is ours here */
 
 #define VDSO_CALL 0x7000
 #define MASK 0x500

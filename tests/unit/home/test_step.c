@@ -8,24 +8,25 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "home/call/stops.h"
 #include "home/checkpoint/checkpoint.h"
 #include "home/checkpoint/disk.h"
-#include "home/loan/loans.h"
-#include "home/messages.h"
-#include "home/dispatch.h"
-#include "home/move/comehome.h"
+#include "home/core/daemon.h"
 #include "home/core/deputy.h"
-#include "home/core/end.h"
+#include "home/core/fate.h"
+#include "home/core/home_request.h"
+#include "home/core/transfer.h"
+#include "home/host/messages.h"
+#include "home/host/next_host.h"
+#include "home/loan/loans.h"
+#include "home/move/admit.h"
+#include "home/move/comehome.h"
+#include "home/move/spill_rounds.h"
+#include "home/orders.h"
 #include "home/signal/jobctl.h"
-#include "home/core/link.h"
-#include "home/move/next_host.h"
-#include "../../../src/home/orders.h"
-#include "home/move/postcopy.h"
-#include "home/move/precopy.h"
-#include "home/move/retry.h"
-#include "home/move/spill.h"
-#include "../../../src/home/step.h"
+#include "home/step.h"
 #include "home/task/preexec.h"
+#include "home/transport/link.h"
 #include "../../../src/wire/reasons.h"
 
 static struct {
@@ -40,7 +41,7 @@ static struct {
 	struct postcopy postcopy;
 	struct precopy precopy;
 	struct retry retry;
-	struct wish wish;
+	struct home_request request;
 } now;
 
 static void did(const char *what)
@@ -126,7 +127,7 @@ void deputy_read_mail(struct shepherd *s)
 	s->mail = false;
 }
 
-void deputy_look(struct deputy *d)
+void deputy_handle_stop(struct deputy *d)
 {
 	(void)d;
 	did("look");
@@ -137,7 +138,7 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	did(reason == REASON_REQUESTED ? "ordered" : "home");
 	now.waited = true;
-	if (s->wish->stands)
+	if (s->request->pending)
 		s->retry->timer = (struct loop_watch *)&now;
 }
 
@@ -155,14 +156,14 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
 }
 
-bool room_admits_wish(struct shepherd *s)
+bool room_admits_request(struct shepherd *s)
 {
 	return true;
 }
 
 void room_stay(struct shepherd *s)
 {
-	s->wish->room.stays = false;
+	s->request->room.stays = false;
 }
 
 bool next_host_is_awaited(const struct shepherd *s)
@@ -255,7 +256,7 @@ static struct shepherd *away(size_t threads_n)
 	s.postcopy = &now.postcopy;
 	s.precopy = &now.precopy;
 	s.retry = &now.retry;
-	s.wish = &now.wish;
+	s.request = &now.request;
 	return &s;
 }
 
@@ -309,7 +310,7 @@ static void a_stream_of_messages_pauses_for_other_events(void **state)
 	now.messages = 5;
 	now.turn = 2;
 	now.news = 1;
-	s->news = true;
+	s->stop_pending = true;
 	after_event(s, "read read look again");
 }
 
@@ -350,7 +351,7 @@ static void a_new_reason_does_not_wait_for_the_next_try(void **state)
 	after_event(s, "");
 	shepherd_want_home_now(s, REASON_LEAVING);
 	after_event(s, "home");
-	assert_int_equal(s->wish->reason, REASON_CALL_HOME); /* which is what it needs */
+	assert_int_equal(s->request->reason, REASON_CALL_HOME); /* which is what it needs */
 }
 
 static void of_several_deputies_none_is_forgotten(void **state)
@@ -404,7 +405,7 @@ static void a_new_order_is_first_and_the_step_brings_the_process_home(void **sta
 	now.orders[ORDER_NEW] = now.for_home = true;
 	now.messages = 1;
 	after_event(s, "order ordered read");
-	assert_int_equal(s->wish->told, REASON_REQUESTED);
+	assert_int_equal(s->request->last_reason, REASON_REQUESTED);
 }
 
 int main(void)

@@ -2,7 +2,7 @@
 /*
  * What a deputy runs between its stops: it sleeps until calls are posted in the slot at rbp, makes them, and sends a
  * signal; see mailbox_code.h.
- * Promise: whoever stops it can tell by the rows, rip and rbx which calls it has made. Must not: use the stack.
+ * Promise: at any stop, the rows, rip and rbx show which calls the deputy has made. Must not: use the stack.
  *
  * This is data of the shepherd, which copies it into the deputy.
  */

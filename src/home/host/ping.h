@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The periodic exchange with the present host. */
+#ifndef GODWIT_HOME_PING_H
+#define GODWIT_HOME_PING_H
+
+#include "home/core/shepherd.h"
+
+int ping_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles LINK_PONG. */
+/* Sends LINK_PING, does the periodic work, and schedules the next ping. `arg` is the shepherd. */
+void ping_send(void *arg);
+
+#endif
