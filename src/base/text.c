@@ -157,7 +157,7 @@ char32_t text_next(const char **p)
 	size_t n = strnlen(in, UTF8_LONGEST), cap = sizeof(c);
 
 	if (isascii(*in))
-		return (char32_t)*(*p)++;
+		return (char32_t) * (*p)++;
 	if (cd == (iconv_t)-1)
 		cd = iconv_open("WCHAR_T", "UTF-8");
 	if (cd != (iconv_t)-1)

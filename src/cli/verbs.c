@@ -5,14 +5,8 @@
  */
 #include "cli/core/cli.h"
 
-#define END_OPTIONS                 \
-	{                           \
-		0, NULL, NULL, NULL \
-	}
-#define END_EXAMPLES       \
-	{                  \
-		NULL, NULL \
-	}
+#define END_OPTIONS {0, NULL, NULL, NULL}
+#define END_EXAMPLES {NULL, NULL}
 #define OPTIONS(...)                     \
 	(const struct cli_option[])      \
 	{                                \

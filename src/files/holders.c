@@ -36,7 +36,7 @@ static struct {
 	pid_t server, survivor;
 	size_t used;
 	uint64_t slots[FILES_OPEN_MAX];
-} * locked;
+} *locked;
 
 struct search {
 	struct errand errand;

@@ -77,7 +77,7 @@ struct image_maps {
 	struct {
 		uint64_t dev, ino;
 		uint32_t flags; /* that its shared mappings have, and /proc does not know of */
-	} * files; /* files[k-1] is file number k */
+	} *files; /* files[k-1] is file number k */
 	size_t files_n, files_cap;
 	uint32_t *index; /* numbers of files by device and inode: maps_file() */
 	uint64_t vdso_start, vdso_end;

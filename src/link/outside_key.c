@@ -99,10 +99,7 @@ static int sign(void *signing, unsigned char *signature, size_t *ret_len, size_t
 	return !signature || (cap >= LINK_SIGNATURE_SIZE && s->sign && s->sign(s->arg, p, n, signature) == 0);
 }
 
-#define FUNCTION(name, fn)                             \
-	{                                              \
-		OSSL_FUNC_##name, (void (*)(void))(fn) \
-	}
+#define FUNCTION(name, fn) {OSSL_FUNC_##name, (void (*)(void))(fn)}
 
 static const OSSL_ALGORITHM *operations(void *provider, int operation, int *no_cache)
 {

@@ -110,7 +110,7 @@ struct sim_result {
 	unsigned n_slowdowns;
 	struct sim_point {
 		double time_s, busiest, average; /* jobs for each CPU of a standard machine */
-	} * points; /* owned */
+	} *points; /* owned */
 	unsigned n_points;
 };
 

@@ -122,8 +122,8 @@ static int emit_own(struct program *p, bool with_word)
 	return r < 0 ? r : emit(p, BPF_RET | BPF_K, SECCOMP_RET_ALLOW, 0, 0);
 }
 
-#define ADDR (uint32_t) offsetof(struct seccomp_data, args[0])
-#define LENGTH (uint32_t) offsetof(struct seccomp_data, args[1])
+#define ADDR (uint32_t)offsetof(struct seccomp_data, args[0])
+#define LENGTH (uint32_t)offsetof(struct seccomp_data, args[1])
 #define LOW 0 /* of the two halves of an argument */
 #define HIGH 4
 #define LOAD(at)                                     \

@@ -21,10 +21,7 @@ struct symbol {
 	uint32_t value;
 	const char *name;
 };
-#define S(x)                      \
-	{                         \
-		(uint32_t)(x), #x \
-	}
+#define S(x) {(uint32_t)(x), #x}
 
 static const struct symbol oflags[] = {
     S(O_CREAT),

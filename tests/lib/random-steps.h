@@ -19,10 +19,7 @@
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 #define PICK(a) ((a)[below(COUNT(a))])
-#define STEP(function, weight)              \
-	{                                   \
-#function, function, weight \
-	}
+#define STEP(function, weight) {#function, function, weight}
 #define BEGIN_FD 102
 #define FEW "5" /* steps of a program that a child executes */
 

@@ -113,7 +113,7 @@ static void grow_memory(void)
 static void map_pages(void)
 {
 	uint64_t from = luck(FILE_PAGES), n = 1 + luck(FILE_PAGES - from);
-	uint64_t(*p)[WORDS] = mmap(NULL, n * PAGE, RW, MAP_PRIVATE, pages, (off_t)(from * PAGE));
+	uint64_t (*p)[WORDS] = mmap(NULL, n * PAGE, RW, MAP_PRIVATE, pages, (off_t)(from * PAGE));
 
 	must(p != MAP_FAILED);
 	for (uint64_t i = 0, step = 1 + luck(9); p != MAP_FAILED && i < n; i += step) {

@@ -63,7 +63,7 @@ static const char *const with_state[] = {"sve", "paca", "pacg"};
 	({                                                    \
 		uint64_t v_;                                  \
 		__asm__ volatile("mrs %0, " name : "=r"(v_)); \
-		(uint32_t) v_;                                \
+		(uint32_t)v_;                                 \
 	})
 
 static struct told told_by(const struct cpu_features *f)

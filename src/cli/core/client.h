@@ -17,10 +17,7 @@ struct client {
 	struct buf in;
 };
 
-#define CLIENT_INIT      \
-	{                \
-		.fd = -1 \
-	}
+#define CLIENT_INIT {.fd = -1}
 
 static inline void cleanup_json(json_t **j)
 {

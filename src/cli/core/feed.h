@@ -16,10 +16,7 @@ struct feed {
 	bool answered; /* by any daemon */
 };
 
-#define FEED_INIT                \
-	{                        \
-		.c = CLIENT_INIT \
-	}
+#define FEED_INIT {.c = CLIENT_INIT}
 
 /* Takes over params. follow: without it, there is one answer. Release with feed_close(), also after an error. */
 int feed_open(struct feed *f, const char *at, json_t *params, bool follow, struct err *e) _must_check_;

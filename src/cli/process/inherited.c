@@ -27,9 +27,9 @@ constexpr unsigned INOTIFY_SLOTS = 32;
 
 enum kind { KIND_FILE, KIND_PLACE, KIND_PIPE, KIND_TERMINAL, KIND_SOCKET, KIND_DEVICE, KIND_NONE };
 
-static const char *const kind_words[] = {
-    [KIND_FILE] = "a file",         [KIND_PLACE] = "a disk or directory", [KIND_PIPE] = "a pipe",
-    [KIND_TERMINAL] = "a terminal", [KIND_SOCKET] = "a socket",           [KIND_DEVICE] = "a device"};
+static const char *const kind_words[] = {[KIND_FILE] = "a file",     [KIND_PLACE] = "a disk or directory",
+					 [KIND_PIPE] = "a pipe",     [KIND_TERMINAL] = "a terminal",
+					 [KIND_SOCKET] = "a socket", [KIND_DEVICE] = "a device"};
 
 enum use { USE_NONE, USE_SEEN, USE_UNKNOWN };
 

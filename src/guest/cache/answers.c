@@ -188,8 +188,8 @@ static void forget_current(struct answers *all)
 
 int answers_told(struct answers *all, struct agent *a, const uint8_t *body, size_t n)
 {
-	static const size_t sizes[] = {
-	    [SYSC_ASKS_STAT] = sizeof(struct stat), [SYSC_ASKS_STATX] = sizeof(struct statx)};
+	static const size_t sizes[] = {[SYSC_ASKS_STAT] = sizeof(struct stat),
+				       [SYSC_ASKS_STATX] = sizeof(struct statx)};
 	const struct guest_thread *g;
 	struct wire_cached_answer one;
 	struct wire_answers m;

@@ -36,7 +36,7 @@ struct per_cpu {
 	bool ever_unfit; /* The guest may still be on an earlier host that is unfit. */
 	struct seen_file {
 		uint64_t dev, ino;
-	} * seen; /* These files have no such code. */
+	} *seen; /* These files have no such code. */
 	size_t seen_n;
 };
 

@@ -28,7 +28,7 @@
 #define HANDLER_NS (10 * NSEC_PER_SEC) /* for a process that handles a request to end */
 #define IDLE_NS (10 * NSEC_PER_SEC) /* A move that follows the pause finds this shepherd for so long. */
 
-#define BIT(sig) (1ULL << ((sig)-1))
+#define BIT(sig) (1ULL << ((sig) - 1))
 #define ASK_TO_END (BIT(SIGHUP) | BIT(SIGINT) | BIT(SIGQUIT) | BIT(SIGTERM))
 #define HARMLESS_BY_DEFAULT (BIT(SIGCHLD) | BIT(SIGCONT) | BIT(SIGURG) | BIT(SIGWINCH))
 

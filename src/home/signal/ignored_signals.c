@@ -22,7 +22,7 @@
 #include "base/clock.h"
 #include "wire/reasons.h"
 
-#define BIT(sig) (1ULL << ((sig)-1))
+#define BIT(sig) (1ULL << ((sig) - 1))
 #define IGNORED_BY_DEFAULT (BIT(SIGCHLD) | BIT(SIGURG) | BIT(SIGWINCH)) /* signal(7) */
 #define FLOOD 2000 /* in a second; each takes a stop, of 50 us or more */
 #define OVERRUNS_MOST 100 /* count for one signal: its timer may just have been blocked for long */

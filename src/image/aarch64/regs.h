@@ -61,10 +61,7 @@ struct stop_memory {
 #define REG_ARG3(r) ((r)->x[3])
 #define REG_ARG4(r) ((r)->x[4])
 #define REG_ARG5(r) ((r)->x[5])
-#define REG_ARGS(r)                                                                          \
-	{                                                                                    \
-		REG_ARG0(r), REG_ARG1(r), REG_ARG2(r), REG_ARG3(r), REG_ARG4(r), REG_ARG5(r) \
-	}
+#define REG_ARGS(r) {REG_ARG0(r), REG_ARG1(r), REG_ARG2(r), REG_ARG3(r), REG_ARG4(r), REG_ARG5(r)}
 
 #define SYSCALL_SIZE 4
 #define SYSCALL_ALIGN 4

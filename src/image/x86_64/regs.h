@@ -34,10 +34,7 @@ struct stop_memory {
 #define REG_ARG3(r) ((r)->r10)
 #define REG_ARG4(r) ((r)->r8)
 #define REG_ARG5(r) ((r)->r9)
-#define REG_ARGS(r)                                                                          \
-	{                                                                                    \
-		REG_ARG0(r), REG_ARG1(r), REG_ARG2(r), REG_ARG3(r), REG_ARG4(r), REG_ARG5(r) \
-	}
+#define REG_ARGS(r) {REG_ARG0(r), REG_ARG1(r), REG_ARG2(r), REG_ARG3(r), REG_ARG4(r), REG_ARG5(r)}
 
 #define REG_NO_CALL (~0ULL)
 #define SYSCALL_SIZE 2 /* of its instruction, behind which it returns */

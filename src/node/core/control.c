@@ -564,7 +564,7 @@ static struct control_client *next_client(const struct control *c)
 
 static void take_part(struct control_client *c)
 {
-	void (*part)(struct request * req, void *gone_arg) = c->busy->part;
+	void (*part)(struct request *req, void *gone_arg) = c->busy->part;
 
 	c->busy->part = NULL;
 	part(c->busy, c->busy->gone_arg);

@@ -21,15 +21,15 @@ static const model qemu64 = {1};
 static const model haswell = {OSXSAVE, [EBX_7] = AVX2, [REGISTERS] = AVX_SETS};
 static const model skylake = {OSXSAVE, [EBX_7] = AVX2 | RTM, [EAX_D_1] = XSAVEC, [REGISTERS] = AVX_SETS | MPX_SETS};
 static const model comet_lake = {OSXSAVE, [EBX_7] = AVX2, [EAX_D_1] = XSAVEC, [REGISTERS] = AVX_SETS | MPX_SETS};
-static const model alder_lake = {
-    OSXSAVE, [EBX_7] = AVX2, [ECX_7] = PKU, [EAX_D_1] = XSAVEC, [REGISTERS] = AVX_SETS | PKRU_SET};
+static const model alder_lake = {OSXSAVE, [EBX_7] = AVX2, [ECX_7] = PKU, [EAX_D_1] = XSAVEC,
+				 [REGISTERS] = AVX_SETS | PKRU_SET};
 static const model ice_lake = {OSXSAVE, [EBX_7] = AVX2 | AVX512F, [ECX_7] = PKU, [EAX_D_1] = XSAVEC,
 			       [REGISTERS] = AVX_SETS | AVX512_SETS | PKRU_SET};
 static const model rocket_lake = {OSXSAVE, [EBX_7] = AVX2 | AVX512F, [ECX_7] = PKU, [EAX_D_1] = XSAVEC,
 				  [REGISTERS] = AVX_SETS | MPX_SETS | AVX512_SETS | PKRU_SET};
 /* Bits that have no row do not count: HLE, ERMS, INVPCID; TME, LA57; FSRM; MISALIGNSSE has one. */
-static const model talkative = {
-    OSXSAVE, [EBX_7] = AVX2 | 0x610, [ECX_7] = 0x12000, [EDX_7] = 0x10, [ECX_EXTENDED] = 0x80, [REGISTERS] = AVX_SETS};
+static const model talkative = {OSXSAVE,        [EBX_7] = AVX2 | 0x610, [ECX_7] = 0x12000,
+				[EDX_7] = 0x10, [ECX_EXTENDED] = 0x80,  [REGISTERS] = AVX_SETS};
 static const model future = {OSXSAVE, [EBX_7] = AVX2, [REGISTERS] = AVX_SETS | 1U << 25};
 
 static struct cpu_features features_of(const model words)

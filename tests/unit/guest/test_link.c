@@ -538,10 +538,10 @@ static void a_ping_is_answered_while_a_page_is_waited_for(void **state)
 
 static void the_image_waits_only_for_calls_that_home_has(void **state)
 {
-	static const enum agent_next next[] = {
-	    [CALL_NONE] = STEP_IMAGE,          [CALL_AT_HOME] = STEP_NOTHING,  [CALL_DEFERRED] = STEP_IMAGE,
-	    [CALL_NEEDS_CONTENT] = STEP_IMAGE, [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE,
-	    [CALL_AWAITS] = STEP_IMAGE};
+	static const enum agent_next next[] = {[CALL_NONE] = STEP_IMAGE,       [CALL_AT_HOME] = STEP_NOTHING,
+					       [CALL_DEFERRED] = STEP_IMAGE,   [CALL_NEEDS_CONTENT] = STEP_IMAGE,
+					       [CALL_NEEDS_TURN] = STEP_IMAGE, [CALL_WAITS_HERE] = STEP_IMAGE,
+					       [CALL_AWAITS] = STEP_IMAGE};
 
 	(void)state;
 	static_assert(CALL_PHASE__MAX == 7, "a new phase needs its row");
@@ -573,9 +573,9 @@ static void a_handler_that_returns_needs_a_stop_as_a_signal_does(void **state)
 
 static void who_stands_is_looked_after_before_the_image(void **state)
 {
-	static const char *const expected[] = {
-	    [YOUNG_LIVES] = "stands image",         [YOUNG_GROWS] = "stands image", [YOUNG_GROWN] = "stands image",
-	    [YOUNG_STOPPED] = "agent stands image", [YOUNG_WAITS] = "stands image", [YOUNG_ENDS] = "stands image"};
+	static const char *const expected[] = {[YOUNG_LIVES] = "stands image", [YOUNG_GROWS] = "stands image",
+					       [YOUNG_GROWN] = "stands image", [YOUNG_STOPPED] = "agent stands image",
+					       [YOUNG_WAITS] = "stands image", [YOUNG_ENDS] = "stands image"};
 
 	(void)state;
 	static_assert(YOUNG_PHASE__MAX == 6, "a new phase needs its row");

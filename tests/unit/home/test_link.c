@@ -407,9 +407,9 @@ static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 
 static void a_call_that_is_not_begun_is_given_back_for_a_move(void **state)
 {
-	static const bool given[] = {
-	    [CALL_NONE] = false,   [CALL_WAITS] = true, [CALL_ASKS] = true, [CALL_ASKS_MAPS] = true,
-	    [CALL_POSTED] = false, [CALL_MADE] = false, [CALL_DONE] = false};
+	static const bool given[] = {[CALL_NONE] = false,     [CALL_WAITS] = true,   [CALL_ASKS] = true,
+				     [CALL_ASKS_MAPS] = true, [CALL_POSTED] = false, [CALL_MADE] = false,
+				     [CALL_DONE] = false};
 
 	(void)state;
 	static_assert(CALL_PHASE__MAX == 7, "a new phase needs its row");

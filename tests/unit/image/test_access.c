@@ -111,7 +111,7 @@ static uint64_t made_by(const struct access *x, uint64_t word)
 		assert_true(x.bytes == (size) && memory == made_by(&x, (word)));                   \
 		access_complete(&x, (word), &regs);                                                \
 		assert_true(regs.rax == rax && regs.rcx == rcx && regs.rip == x.length);           \
-		assert_int_equal(regs.eflags, flags &STATUS);                                      \
+		assert_int_equal(regs.eflags, flags & STATUS);                                     \
 	} while (0)
 
 static void completes_as_the_processor(void **state)

@@ -52,7 +52,7 @@ static struct {
 	struct window_room room;
 	long result;
 	char ring[WINDOW_RING];
-} * m;
+} *m;
 
 static struct detour d;
 

@@ -22,7 +22,7 @@
 #include "../../../src/image/pages.h"
 #include <fcntl.h>
 
-#define SECONDS(n) (clock_mono_ns() + (n)*NSEC_PER_SEC)
+#define SECONDS(n) (clock_mono_ns() + (n) * NSEC_PER_SEC)
 
 static struct {
 	struct tracee t;

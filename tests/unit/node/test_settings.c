@@ -221,10 +221,7 @@ static void mistakes_are_told(void **state)
 static void saved_in_other_ways(void **state)
 {
 	static const char right[] = "[node]\nname = n1\n[guests]\ntake = no\nusers = ann joe\nmost = 3\n";
-#define SAME(text)                       \
-	{                                \
-		(text), sizeof(text) - 1 \
-	}
+#define SAME(text) {(text), sizeof(text) - 1}
 	static const struct {
 		const char *text;
 		size_t n;
