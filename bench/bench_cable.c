@@ -96,7 +96,7 @@ static void take_packet(int device)
 	d->free_ns = (d->free_ns > now ? d->free_ns : now) + (uint64_t)((double)n * byte_ns);
 	p->due_ns = d->free_ns + way_ns;
 	p->n = (size_t)n;
-	p->next = NULL;
+	p->next = nullptr;
 	*(d->first ? &d->last->next : &d->first) = p;
 	d->last = p;
 }
@@ -127,9 +127,9 @@ int main(int argc, char **argv)
 		(void)fputs("usage: bench-cable MBIT US\n", stderr);
 		return 2;
 	}
-	mbit = strtod(argv[1], NULL);
+	mbit = strtod(argv[1], nullptr);
 	byte_ns = mbit > 0 ? 8000 * FRAMING / mbit : 0;
-	way_ns = strtoull(argv[2], NULL, 10) * 1000 / 2;
+	way_ns = strtoull(argv[2], nullptr, 10) * 1000 / 2;
 	fds[0].fd = make_device();
 	if (sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1}) < 0)
 		perror("bench-cable: packets will be late on a busy machine");
@@ -142,7 +142,7 @@ int main(int argc, char **argv)
 			take_packet(fds[0].fd);
 		for (int i = 0; i < 2; i++)
 			ns = deliver_packets(fds[0].fd, &directions[i], ns);
-		if (ppoll(fds, 2, &(struct timespec){.tv_nsec = (long)ns}, NULL) < 0)
+		if (ppoll(fds, 2, &(struct timespec){.tv_nsec = (long)ns}, nullptr) < 0)
 			fail("ppoll");
 	}
 	return 0;

@@ -124,7 +124,7 @@ static bool do_mmap(struct calls *c, uint64_t n)
 	bool ok = true;
 
 	while (n--) {
-		void *p = mmap(NULL, 65536, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		void *p = mmap(nullptr, 65536, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 		ok &= p != MAP_FAILED && munmap(p, 65536) == 0;
 	}
@@ -137,7 +137,7 @@ static bool do_futex(struct calls *c, uint64_t n)
 	bool ok = true;
 
 	while (n--)
-		ok &= syscall(SYS_futex, &word, FUTEX_WAKE | FUTEX_PRIVATE_FLAG, 1, NULL, NULL, 0) == 0;
+		ok &= syscall(SYS_futex, &word, FUTEX_WAKE | FUTEX_PRIVATE_FLAG, 1, nullptr, nullptr, 0) == 0;
 	return ok;
 }
 
@@ -149,7 +149,7 @@ static bool wait_until(int realtime, uint64_t n)
 	bool ok = true;
 
 	while (n--)
-		ok &= syscall(SYS_futex, &word, FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG | realtime, 0, &past, NULL,
+		ok &= syscall(SYS_futex, &word, FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG | realtime, 0, &past, nullptr,
 			      FUTEX_BITSET_MATCH_ANY) < 0 &&
 		      errno == ETIMEDOUT;
 	return ok;
@@ -175,7 +175,7 @@ static bool do_brief_wait(struct calls *c, uint64_t n)
 		uint64_t ns = now_ns() + BRIEF_NS;
 		const struct timespec until = {(time_t)(ns / 1000000000U), (long)(ns % 1000000000U)};
 
-		ok &= syscall(SYS_futex, &word, FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG, 0, &until, NULL,
+		ok &= syscall(SYS_futex, &word, FUTEX_WAIT_BITSET | FUTEX_PRIVATE_FLAG, 0, &until, nullptr,
 			      FUTEX_BITSET_MATCH_ANY) < 0 &&
 		      errno == ETIMEDOUT;
 	}
@@ -218,7 +218,7 @@ static bool do_time(struct calls *c, uint64_t n)
 	bool ok = true;
 
 	while (n--)
-		ok &= time(NULL) > 0;
+		ok &= time(nullptr) > 0;
 	return ok;
 }
 
@@ -264,13 +264,13 @@ static bool do_fork(struct calls *c, uint64_t n)
 
 static bool do_spawn(struct calls *c, uint64_t n)
 {
-	char name[] = "true", *argv[] = {name, NULL};
+	char name[] = "true", *argv[] = {name, nullptr};
 	bool ok = true;
 
 	while (n--) {
 		pid_t pid = -1;
 
-		ok &= posix_spawn(&pid, "/bin/true", NULL, NULL, argv, NULL) == 0 && ended_well(pid);
+		ok &= posix_spawn(&pid, "/bin/true", nullptr, nullptr, argv, nullptr) == 0 && ended_well(pid);
 	}
 	return ok;
 }
@@ -278,11 +278,11 @@ static bool do_spawn(struct calls *c, uint64_t n)
 /* As Go's runtime does it: the child sets each action without a look, and its limit on open files. */
 static int reset_and_execute(void *limit)
 {
-	char name[] = "true", *argv[] = {name, NULL};
+	char name[] = "true", *argv[] = {name, nullptr};
 	const uint64_t by_default[4] = {0};
 
 	for (long sig = 1; sig <= 64; sig++)
-		(void)syscall(SYS_rt_sigaction, sig, by_default, NULL, 8L);
+		(void)syscall(SYS_rt_sigaction, sig, by_default, nullptr, 8L);
 	if (setrlimit(RLIMIT_NOFILE, limit) == 0)
 		(void)execve("/bin/true", argv, argv + 1);
 	return 1;
@@ -311,7 +311,7 @@ static bool do_signal(struct calls *c, uint64_t n)
 {
 	struct sigaction sa = {.sa_handler = count_signal};
 	uint64_t before = handled, made = n;
-	bool ok = sigaction(SIGUSR1, &sa, NULL) == 0;
+	bool ok = sigaction(SIGUSR1, &sa, nullptr) == 0;
 
 	while (n--)
 		ok &= kill(getpid(), SIGUSR1) == 0;
@@ -325,7 +325,7 @@ static bool do_mask(struct calls *c, uint64_t n)
 	bool ok = sigemptyset(&set) == 0 && sigaddset(&set, SIGCHLD) == 0;
 
 	while (n--)
-		ok &= sigprocmask(SIG_BLOCK, &set, &old) == 0 && sigprocmask(SIG_SETMASK, &old, NULL) == 0;
+		ok &= sigprocmask(SIG_BLOCK, &set, &old) == 0 && sigprocmask(SIG_SETMASK, &old, nullptr) == 0;
 	return ok;
 }
 
@@ -350,9 +350,9 @@ static bool do_fault(struct calls *c, uint64_t n)
 {
 	struct sigaction sa = {.sa_handler = open_page};
 	uint64_t before = handled, made = n;
-	bool ok = sigaction(SIGSEGV, &sa, NULL) == 0;
+	bool ok = sigaction(SIGSEGV, &sa, nullptr) == 0;
 
-	page = mmap(NULL, 4096, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	page = mmap(nullptr, 4096, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	ok &= page != MAP_FAILED;
 	while (ok && n--) {
 		*(volatile char *)page = 1;

@@ -37,24 +37,24 @@ static void pin(int cpu)
 	CPU_ZERO(&set);
 	CPU_SET(cpu, &set);
 	if (sched_setaffinity(0, sizeof(set), &set) < 0)
-		die("cannot use that CPU", NULL);
+		die("cannot use that CPU", nullptr);
 }
 
 /* Returns when the other process has given the turn back. */
 static void give_turn(uint32_t *turn, uint32_t to)
 {
 	__atomic_store_n(turn, to, __ATOMIC_SEQ_CST);
-	(void)syscall(SYS_futex, turn, FUTEX_WAKE, 1, NULL, NULL, 0);
+	(void)syscall(SYS_futex, turn, FUTEX_WAKE, 1, nullptr, nullptr, 0);
 	while (__atomic_load_n(turn, __ATOMIC_SEQ_CST) == to)
-		(void)syscall(SYS_futex, turn, FUTEX_WAIT, to, NULL, NULL, 0);
+		(void)syscall(SYS_futex, turn, FUTEX_WAIT, to, nullptr, nullptr, 0);
 }
 
 static uint32_t *start_deputy(void)
 {
-	uint32_t *turn = mmap(NULL, sizeof(*turn), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	uint32_t *turn = mmap(nullptr, sizeof(*turn), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	if (turn == MAP_FAILED)
-		die("mmap", NULL);
+		die("mmap", nullptr);
 	if (!fork_helper())
 		return turn;
 	for (;;) {
@@ -76,7 +76,7 @@ static int start_guest(void)
 			      &(struct sock_fprog){ARRAY_SIZE(code), code});
 
 	if (fd < 0)
-		die("seccomp, which needs root", NULL);
+		die("seccomp, which needs root", nullptr);
 	(void)ioctl(fd, NOTIF_SET_FLAGS_, FD_SYNC_WAKE_UP_);
 	if (!fork_helper())
 		return fd;
@@ -86,7 +86,7 @@ static int start_guest(void)
 
 static void serve(int fd)
 {
-	uint32_t *turn = chain ? start_deputy() : NULL;
+	uint32_t *turn = chain ? start_deputy() : nullptr;
 	struct link *l = open_link(fd, true);
 	struct wire_reply m = {.ret = 1};
 
@@ -112,14 +112,14 @@ static double ask(struct link *l, uint64_t least)
 			struct seccomp_notif call = {0};
 
 			if (chain && ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0)
-				die("hearing of a call", NULL);
+				die("hearing of a call", nullptr);
 			m.seq++;
 			flush(l, wire_call_encode(&m, link_out(l)));
 			if (!receive(l))
-				die("the other end has ended", NULL);
+				die("the other end has ended", nullptr);
 			if (chain &&
 			    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call.id}) < 0)
-				die("answering a call", NULL);
+				die("answering a call", nullptr);
 		}
 		ns = clock_mono_ns() - begin;
 		if (ns >= least)
@@ -141,7 +141,7 @@ int main(int argc, char **argv)
 	pair(fds);
 	pid = fork();
 	if (pid < 0)
-		die("fork", NULL);
+		die("fork", nullptr);
 	pin(atoi(argv[pid ? 1 : 2]));
 	(void)close(fds[pid ? 1 : 0]);
 	if (pid == 0) {
@@ -150,7 +150,7 @@ int main(int argc, char **argv)
 		return 0;
 	}
 	l = open_link(fds[0], false);
-	(void)printf("%.3f\n", ask(l, strtoull(argv[3], NULL, 10) * NSEC_PER_MSEC) / 1e3);
+	(void)printf("%.3f\n", ask(l, strtoull(argv[3], nullptr, 10) * NSEC_PER_MSEC) / 1e3);
 	link_free(l);
 	return waitpid(pid, &status, 0) == pid && status == 0 ? 0 : 1;
 }

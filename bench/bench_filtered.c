@@ -80,7 +80,7 @@ static void make_trip(struct link *echo)
 {
 	flush(echo, wire_call_encode(&(struct wire_call){0}, link_out(echo)));
 	if (!receive(echo))
-		die("the echo has ended", NULL);
+		die("the echo has ended", nullptr);
 }
 
 /* Returns in the child, or with -1. We are under the filter, too, and make none of its calls. */

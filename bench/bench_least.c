@@ -18,7 +18,7 @@
 
 static int serve(const struct sockaddr_in *sa)
 {
-	char name[] = "true", *const command[] = {name, NULL};
+	char name[] = "true", *const command[] = {name, nullptr};
 	int on = 1, s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), c, status;
 	pid_t pid;
 
@@ -27,10 +27,11 @@ static int serve(const struct sockaddr_in *sa)
 		return 1;
 	(void)puts("ready");
 	(void)fflush(stdout);
-	while ((c = accept4(s, NULL, NULL, SOCK_CLOEXEC)) >= 0) {
+	while ((c = accept4(s, nullptr, nullptr, SOCK_CLOEXEC)) >= 0) {
 		char code = 127;
 
-		if (posix_spawnp(&pid, name, NULL, NULL, command, environ) == 0 && waitpid(pid, &status, 0) == pid)
+		if (posix_spawnp(&pid, name, nullptr, nullptr, command, environ) == 0 &&
+		    waitpid(pid, &status, 0) == pid)
 			code = (char)WEXITSTATUS(status);
 		(void)!write(c, &code, 1);
 		(void)close(c);

@@ -39,7 +39,7 @@ static void pin(int cpu)
 	CPU_ZERO(&set);
 	CPU_SET(cpu, &set);
 	if (cpu >= 0 && sched_setaffinity(0, sizeof(set), &set) < 0)
-		die("cannot use that CPU", NULL);
+		die("cannot use that CPU", nullptr);
 }
 
 static struct link *open_link(int fd, bool server)
@@ -60,7 +60,7 @@ static void send_pages(struct link *l, const uint8_t *data, size_t n, bool flush
 	struct err e = {0};
 
 	if (wire_image_pages_encode(&m, link_out(l)) < 0)
-		die("encoding", NULL);
+		die("encoding", nullptr);
 	if (flush && link_flush_wait(l, clock_mono_ns() + PATIENCE, &e) < 0)
 		die("sending", &e);
 }
@@ -82,7 +82,7 @@ static void bare(int fd, uint8_t *p, size_t n, bool out)
 		ssize_t r = out ? send(fd, p + done, n - done, MSG_NOSIGNAL) : recv(fd, p + done, n - done, 0);
 
 		if (r <= 0)
-			die("bare socket", NULL);
+			die("bare socket", nullptr);
 		done += (size_t)r;
 	}
 }
@@ -91,7 +91,7 @@ static void bare(int fd, uint8_t *p, size_t n, bool out)
 static void peer(int fd, bool tls, unsigned mib, unsigned echoes)
 {
 	static uint8_t data[FRAME];
-	struct link *l = tls ? open_link(fd, true) : NULL;
+	struct link *l = tls ? open_link(fd, true) : nullptr;
 
 	for (unsigned i = 0; i < mib; i++) {
 		if (tls)
@@ -116,13 +116,13 @@ static void peer(int fd, bool tls, unsigned mib, unsigned echoes)
 static void run(bool tls, unsigned mib, unsigned echoes, const int cpus[2], double ret[2])
 {
 	static uint8_t data[FRAME];
-	struct link *l = NULL;
+	struct link *l = nullptr;
 	uint64_t begin;
 	int fds[2];
 	pid_t pid;
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0 || (pid = fork()) < 0)
-		die("cannot begin", NULL);
+		die("cannot begin", nullptr);
 	pin(cpus[pid == 0]);
 	if (pid == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -159,13 +159,13 @@ static void run(bool tls, unsigned mib, unsigned echoes, const int cpus[2], doub
 		link_free(l);
 	else
 		(void)close(fds[0]);
-	(void)waitpid(pid, NULL, 0);
+	(void)waitpid(pid, nullptr, 0);
 }
 
 int main(int argc, char **argv)
 {
-	unsigned mib = argc > 1 ? (unsigned)strtoul(argv[1], NULL, 10) : 1024;
-	unsigned echoes = argc > 2 ? (unsigned)strtoul(argv[2], NULL, 10) : 20000;
+	unsigned mib = argc > 1 ? (unsigned)strtoul(argv[1], nullptr, 10) : 1024;
+	unsigned echoes = argc > 2 ? (unsigned)strtoul(argv[2], nullptr, 10) : 20000;
 	int cpus[2] = {argc > 4 ? atoi(argv[3]) : -1, argc > 4 ? atoi(argv[4]) : -1};
 	double tls[2], plain[2];
 

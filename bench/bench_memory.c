@@ -84,16 +84,16 @@ static int64_t step_of(const char *order, uint64_t busy)
 
 int main(int argc, char **argv)
 {
-	uint64_t mib = argc >= 2 ? strtoull(argv[1], NULL, 10) : 0, pages = mib << 8, luck = 1, batch = 64;
-	uint64_t busy = argc >= 3 ? strtoull(argv[2], NULL, 10) << 8 : pages;
+	uint64_t mib = argc >= 2 ? strtoull(argv[1], nullptr, 10) : 0, pages = mib << 8, luck = 1, batch = 64;
+	uint64_t busy = argc >= 3 ? strtoull(argv[2], nullptr, 10) << 8 : pages;
 	int64_t step = step_of(argc >= 4 ? argv[3] : "random", busy);
 	uint64_t before, line, gap = 0, begin = 0, at = 0;
 	size_t words = argc >= 4 && !strcmp(argv[3], "apart") ? 2 * WORDS : WORDS; /* from one page to the next */
 	bool calls = argc >= 4 && !strcmp(argv[3], "calls");
 	uint64_t *memory;
 
-	memory = mib ? mmap(NULL, pages * words * sizeof(*memory), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS,
-			    -1, 0)
+	memory = mib ? mmap(nullptr, pages * words * sizeof(*memory), PROT_READ | PROT_WRITE,
+			    MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
 		     : MAP_FAILED;
 	if (memory == MAP_FAILED || !busy || busy > pages || step < 0) {
 		(void)fprintf(stderr, "usage: bench-memory MIB [BUSY [random|up|down|stride|apart|calls]]\n");

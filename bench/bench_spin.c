@@ -51,7 +51,7 @@ static int call(uint64_t times)
 int main(int argc, char **argv)
 {
 	double begin = now();
-	uint64_t n = argc == 3 ? strtoull(argv[2], NULL, 10) : 0;
+	uint64_t n = argc == 3 ? strtoull(argv[2], nullptr, 10) : 0;
 
 	if (n && strcmp(argv[1], "cpu") == 0) {
 		if (spin(n * 1000000) == 0) /* never; keeps the loop */

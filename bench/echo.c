@@ -36,8 +36,8 @@ void pair(int ret[2])
 		die("listening", &e);
 	ret[0] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (getsockname(l, (struct sockaddr *)&sa, &n) < 0 || connect(ret[0], (struct sockaddr *)&sa, n) < 0 ||
-	    (ret[1] = accept4(l, NULL, NULL, SOCK_CLOEXEC)) < 0)
-		die("connecting", NULL);
+	    (ret[1] = accept4(l, nullptr, nullptr, SOCK_CLOEXEC)) < 0)
+		die("connecting", nullptr);
 	(void)close(l);
 }
 
@@ -78,7 +78,7 @@ bool fork_helper(void)
 	pid_t pid = fork();
 
 	if (pid < 0)
-		die("fork", NULL);
+		die("fork", nullptr);
 	if (pid == 0)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	return pid == 0;

@@ -5,7 +5,7 @@
 
 #include "../src/link/link.h"
 
-void die(const char *what, const struct err *e) __attribute__((noreturn)); /* e NULL: errno says why */
+void die(const char *what, const struct err *e) __attribute__((noreturn)); /* e nullptr: errno says why */
 void pair(int ret[2]);
 struct link *open_link(int fd, bool server);
 bool receive(struct link *l); /* waits for a frame; false: the peer has ended the link in order */

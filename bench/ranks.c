@@ -59,7 +59,7 @@ static void await_go(const char *go)
 
 int main(int argc, char **argv)
 {
-	int side = (int)strtol(argv[1], NULL, 10), steps = (int)strtol(argv[2], NULL, 10);
+	int side = (int)strtol(argv[1], nullptr, 10), steps = (int)strtol(argv[2], nullptr, 10);
 	double *squares[2], begun = 0;
 	size_t cells;
 

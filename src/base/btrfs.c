@@ -56,7 +56,7 @@ static int read_pending(const char *dir, const char *space, uint64_t *ret)
 		n = file_read_small(path, text, sizeof(text));
 		if (n < 0)
 			return (int)n;
-		*ret += strtoull(text, NULL, 10);
+		*ret += strtoull(text, nullptr, 10);
 	}
 	return 0;
 }

@@ -30,7 +30,7 @@ uint8_t *buf_reserve(struct buf *b, size_t n)
 	uint8_t *p;
 
 	if (n > SIZE_MAX / 4 || (b->max && (n > b->max || b->len > b->max - n)))
-		return NULL;
+		return nullptr;
 	if (b->off + b->len + n <= b->cap)
 		return b->data + b->off + b->len;
 	/* Moving down what is left is cheaper than a copy in new memory, unless it has to be done again and again. */
@@ -44,7 +44,7 @@ uint8_t *buf_reserve(struct buf *b, size_t n)
 	/* realloc() can move the pages of a big block without copying them, if its beginning is still wanted. */
 	p = b->off ? malloc(cap) : realloc(b->data, cap);
 	if (!p)
-		return NULL;
+		return nullptr;
 	if (b->off) {
 		memcpy(p, b->data + b->off, b->len);
 		free(b->data);

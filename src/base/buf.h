@@ -28,9 +28,9 @@ static inline void buf_clear(struct buf *b)
 }
 static inline uint8_t *buf_head(const struct buf *b)
 {
-	return b->data ? b->data + b->off : NULL;
+	return b->data ? b->data + b->off : nullptr;
 }
-/* Makes room for n more bytes behind the content and returns where they go, NULL when refused or out of
+/* Makes room for n more bytes behind the content and returns where they go, nullptr when refused or out of
  * memory; buf_commit() then makes n of them content. Earlier pointers into b become invalid. */
 uint8_t *buf_reserve(struct buf *b, size_t n) _must_check_;
 void buf_commit(struct buf *b, size_t n);

@@ -12,11 +12,11 @@
 
 char *cgroup_read(pid_t pid)
 {
-	char path[40] = "/proc/self/cgroup", *text = NULL;
+	char path[40] = "/proc/self/cgroup", *text = nullptr;
 
 	if (pid)
 		(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-	return file_read_all(path, TEXT_MAX, &text, NULL) < 0 ? NULL : text;
+	return file_read_all(path, TEXT_MAX, &text, nullptr) < 0 ? nullptr : text;
 }
 
 /* list: "cpu,cpuacct:", or ":" for the unified hierarchy */
@@ -43,11 +43,11 @@ static const char *path_in(const char *text, const char *controller)
 
 		end = strchrnul(line, '\n');
 		list = memchr(line, ':', (size_t)(end - line));
-		path = list ? memchr(list + 1, ':', (size_t)(end - list - 1)) : NULL;
+		path = list ? memchr(list + 1, ':', (size_t)(end - list - 1)) : nullptr;
 		if (path && path[1] == '/' && names(list + 1, controller))
 			return path + 1;
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool cgroup_path(const char *text, const char *controller, char *path, size_t cap)
@@ -65,7 +65,7 @@ bool cgroup_find(struct cgroup *ret, const char *text, const char *controller, c
 	    (int)sizeof(ret->dir))
 		return false;
 	ret->mount = ret->v1 || access(ret->dir, F_OK) == 0 ? strlen(ret->dir) : strlen(root);
-	if (!cgroup_path(text, ret->v1 ? controller : NULL, ret->dir + ret->mount, sizeof(ret->dir) - ret->mount))
+	if (!cgroup_path(text, ret->v1 ? controller : nullptr, ret->dir + ret->mount, sizeof(ret->dir) - ret->mount))
 		return false;
 	if (!ret->dir[ret->mount + 1]) /* "/" */
 		ret->dir[ret->mount] = '\0';

@@ -54,12 +54,12 @@ static inline int take_fd(int *fd)
 	return v;
 }
 
-/* Hands the pointer to the caller and leaves NULL behind; keeps the type. */
+/* Hands the pointer to the caller and leaves nullptr behind; keeps the type. */
 #define take_ptr(p)                           \
 	({                                    \
 		typeof(p) *take_p_ = &(p);    \
 		typeof(p) take_v_ = *take_p_; \
-		*take_p_ = NULL;              \
+		*take_p_ = nullptr;           \
 		take_v_;                      \
 	})
 

@@ -6,7 +6,7 @@
 #ifndef GODWIT_BASE_COUNTER_H
 #define GODWIT_BASE_COUNTER_H
 
-/* NULL when it goes at one speed and the same on all processors, as this machine's kernel believes; else why not. */
+/* nullptr when it goes at one speed and the same on all processors, as this machine's kernel believes; else why not. */
 const char *cpu_counter_bad(void);
 
 #endif

@@ -27,7 +27,7 @@ struct cpu_lack {
 	const char *what; /* "the CPU ..." */
 	const char *advice;
 };
-/* Why no process can move from or to a machine of our kind with these features; NULL: they suffice. */
+/* Why no process can move from or to a machine of our kind with these features; nullptr: they suffice. */
 const struct cpu_lack *cpu_features_lack(const struct cpu_features *f);
 
 enum cpu_fit {
@@ -41,7 +41,7 @@ enum cpu_fit {
 
 struct cpu_comparison {
 	const struct cpu_features *host, *home;
-	/* Features that no program is said to use. It is not asked about sets of registers. May be NULL. */
+	/* Features that no program is said to use. It is not asked about sets of registers. May be nullptr. */
 	bool (*is_unused)(const void *arg, const char *name);
 	const void *arg;
 };

@@ -29,7 +29,7 @@ uint16_t cpu_numbers_possible(void)
 		return (uint16_t)sysconf(_SC_NPROCESSORS_CONF);
 	while (n > 0 && isdigit((unsigned char)list[n - 1]))
 		n--;
-	return (uint16_t)(strtoul(list + n, NULL, 10) + 1);
+	return (uint16_t)(strtoul(list + n, nullptr, 10) + 1);
 }
 
 uint16_t cpu_numbers_allowed(void)

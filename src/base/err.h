@@ -16,7 +16,7 @@ struct err {
 	char text[ERR_TEXT_MAX]; /* one sentence, no newline; empty when code is 0 */
 };
 
-/* Stores code (a negative errno) and the sentence; e may be NULL. Returns code, so that callers can
+/* Stores code (a negative errno) and the sentence; e may be nullptr. Returns code, so that callers can
  * write `return err_set(e, -EINVAL, "...")`. A longer sentence is cut. */
 int err_set(struct err *e, int code, const char *fmt, ...) _printf_(3, 4);
 
@@ -24,7 +24,7 @@ int err_set(struct err *e, int code, const char *fmt, ...) _printf_(3, 4);
 int err_reason(struct err *e, unsigned reason, int code, const char *fmt, ...) _printf_(4, 5);
 
 /* Puts "prefix: " before the sentence that is there. Returns e->code, or -EIO when e is
- * NULL: the caller is failing in any case. */
+ * nullptr: the caller is failing in any case. */
 int err_prefix(struct err *e, const char *fmt, ...) _printf_(2, 3);
 
 #endif

@@ -45,8 +45,8 @@ int family_mark_set(pid_t pid, uint64_t mark)
 {
 	struct rlimit l;
 
-	if (prlimit(pid, RLIMIT_LOCKS, NULL, &l) < 0)
+	if (prlimit(pid, RLIMIT_LOCKS, nullptr, &l) < 0)
 		return -errno;
 	l.rlim_cur = mark;
-	return prlimit(pid, RLIMIT_LOCKS, &l, NULL) < 0 ? -errno : 0;
+	return prlimit(pid, RLIMIT_LOCKS, &l, nullptr) < 0 ? -errno : 0;
 }

@@ -56,7 +56,7 @@ struct fault_rule {
 
 static struct {
 	enum { UNKNOWN, OFF, ARMED } state;
-	const char *file; /* GODWIT_FAULT_FILE or NULL */
+	const char *file; /* GODWIT_FAULT_FILE or nullptr */
 	char text[FAULT_TEXT_MAX]; /* last content of the file */
 	struct fault_rule rules[FAULT_RULES_MAX];
 	unsigned n_rules;
@@ -86,7 +86,7 @@ const char *fault_name(unsigned f)
 		text[j] = '\0';
 		return text;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* One rule from the n characters at s. */
@@ -106,7 +106,7 @@ static int rule_parse(const char *s, size_t n, struct fault_rule *ret)
 		p = memchr(s, ':', (size_t)(end - s));
 		len = (size_t)((p ? p : end) - s);
 		if (len > 0 && len < 10 && isdigit((unsigned char)*s)) {
-			r.nth = strtoul(s, NULL, 10);
+			r.nth = strtoul(s, nullptr, 10);
 			continue;
 		}
 		for (i = 0; i < ARRAY_SIZE(action_names); i++)
@@ -189,7 +189,7 @@ static int fault_do(enum fault_action action)
 
 int fault_point(enum fault f)
 {
-	const struct fault_rule *due = NULL;
+	const struct fault_rule *due = nullptr;
 	unsigned i;
 
 	if (__builtin_expect(faults.state == OFF, 1))

@@ -23,7 +23,7 @@
 int file_read_all(const char *path, size_t max, char **ret, size_t *ret_len)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
-	_cleanup_free_ char *p = NULL;
+	_cleanup_free_ char *p = nullptr;
 	size_t len = 0, cap = 0;
 
 	if (fd < 0)
@@ -239,15 +239,15 @@ int proc_open(pid_t pid, const char *name)
 /* They stand behind the dash: proc_pid_mountinfo(5). */
 int proc_mount_source(pid_t pid, uint64_t mount, char *ret, size_t cap)
 {
-	_cleanup_fclose_ FILE *f = NULL;
-	_cleanup_free_ char *line = NULL;
+	_cleanup_fclose_ FILE *f = nullptr;
+	_cleanup_free_ char *line = nullptr;
 	size_t line_cap = 0;
 
 	f = fopen(proc_path(pid, "mountinfo"), "re");
 	while (f && getline(&line, &line_cap, f) > 0) {
 		const char *from = strstr(line, " - "), *to = strrchr(line, ' ');
 
-		if (strtoull(line, NULL, 10) != mount || !from || to < from + 3)
+		if (strtoull(line, nullptr, 10) != mount || !from || to < from + 3)
 			continue;
 		(void)snprintf(ret, cap, "%.*s", (int)(to - from - 3), from + 3);
 		return 0;
@@ -328,7 +328,7 @@ int proc_read_status_text(pid_t pid, char **ret)
 {
 	int r;
 
-	r = file_read_all(proc_path(pid, "status"), STATUS_MAX, ret, NULL);
+	r = file_read_all(proc_path(pid, "status"), STATUS_MAX, ret, nullptr);
 	return r == -ENOENT ? -ESRCH : r;
 }
 
@@ -347,7 +347,7 @@ pid_t proc_next_child(FILE *children)
 
 int proc_read_status(pid_t pid, const char *key, char *ret, size_t cap)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char start[40];
 	const char *p;
 	int r = proc_read_status_text(pid, &text);
@@ -390,7 +390,7 @@ static int count_running(void)
 		return -errno;
 	while ((ent = readdir(d)))
 		n += ent->d_name[0] >= '1' && ent->d_name[0] <= '9' &&
-		     proc_read_stat((pid_t)strtol(ent->d_name, NULL, 10), &st) == 0 && st.state == 'R';
+		     proc_read_stat((pid_t)strtol(ent->d_name, nullptr, 10), &st) == 0 && st.state == 'R';
 	return n;
 }
 
@@ -421,7 +421,7 @@ int proc_running(void)
 
 int proc_read_uids(pid_t pid, uid_t ret_uids[4], gid_t ret_gids[4])
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	const char *u, *g;
 	int r = proc_read_status_text(pid, &text);
 
@@ -438,7 +438,7 @@ int proc_read_uids(pid_t pid, uid_t ret_uids[4], gid_t ret_gids[4])
 
 ssize_t proc_read_groups(pid_t pid, gid_t **ret)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char *p, *end;
 	ssize_t n = proc_read_status_text(pid, &text);
 
@@ -537,5 +537,5 @@ static bool is_later(struct timespec a, struct timespec b)
 bool file_access_is_due(struct timespec accessed, struct timespec modified, struct timespec changed)
 {
 	return !is_later(accessed, modified) || !is_later(accessed, changed) ||
-	       accessed.tv_sec <= time(NULL) - 24L * 3600 + 60;
+	       accessed.tv_sec <= time(nullptr) - 24L * 3600 + 60;
 }

@@ -14,7 +14,7 @@
 #include <sys/types.h>
 #include "cleanup.h"
 
-/* Reads the whole file into a new NUL-terminated buffer; *ret_len may be NULL. max bounds it (-EFBIG). */
+/* Reads the whole file into a new NUL-terminated buffer; *ret_len may be nullptr. max bounds it (-EFBIG). */
 int file_read_all(const char *path, size_t max, char **ret, size_t *ret_len) _must_check_;
 /* Reads at most cap-1 bytes into buf and terminates them; bytes read or -errno. No allocation. */
 ssize_t file_read_small(const char *path, char *buf, size_t cap) _must_check_;
@@ -94,9 +94,9 @@ int proc_read_thread_stat(pid_t pid, pid_t tid, struct proc_stat *ret) _must_che
 int proc_read_status_text(pid_t pid, char **ret) _must_check_;
 /* The value of one line of /proc/PID/status, which may be a thread's; cut to cap. -ESRCH, -ENOENT: no such line. */
 int proc_read_status(pid_t pid, const char *key, char *ret, size_t cap) _must_check_;
-/* The children of one thread, for proc_next_child(); the caller closes it. NULL: the thread is gone. */
+/* The children of one thread, for proc_next_child(); the caller closes it. nullptr: the thread is gone. */
 FILE *proc_open_children(pid_t pid, pid_t tid) _must_check_;
-pid_t proc_next_child(FILE *children); /* 0: there is no further one, or children is NULL */
+pid_t proc_next_child(FILE *children); /* 0: there is no further one, or children is nullptr */
 /* Calls that read and write, and their bytes, of all its threads since it began: /proc/PID/io, which the kernel shows
  * only to who might trace it. -ESRCH when gone, -EACCES. */
 struct proc_io {

@@ -21,7 +21,7 @@ static bool is_frozen(const char *groups, const char *controller)
 	(void)snprintf(path, sizeof(path), "%s/%s", g.dir, g.v1 ? "freezer.state" : "cgroup.events");
 	if (file_read_small(path, text, sizeof(text)) <= 0)
 		return false;
-	return g.v1 ? !strstr(text, "THAWED") : strstr(text, "frozen 1") != NULL;
+	return g.v1 ? !strstr(text, "THAWED") : strstr(text, "frozen 1") != nullptr;
 }
 
 /* Where both versions are mounted, either can freeze it. */
@@ -29,5 +29,5 @@ bool freezer_holds(pid_t pid)
 {
 	_cleanup_free_ char *groups = cgroup_read(pid);
 
-	return is_frozen(groups, NULL) || is_frozen(groups, "freezer");
+	return is_frozen(groups, nullptr) || is_frozen(groups, "freezer");
 }

@@ -27,7 +27,7 @@ static int spawn(const char *path, const char *const argv[], int first, int seco
 	if (!r)
 		r = posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
 	if (!r)
-		r = posix_spawn(&pid, path, &actions, NULL, (char *const *)argv, environ);
+		r = posix_spawn(&pid, path, &actions, nullptr, (char *const *)argv, environ);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	return -r;
 }

@@ -41,7 +41,7 @@ void log_open(const char *name, enum log_level level)
 	const char *wanted = getenv("GODWIT_LOG"), *unit = getenv("SYSTEMD_EXEC_PID");
 
 	state.journal = to_journal();
-	state.known = unit && strtol(unit, NULL, 10) == getpid(); /* helpers write to the stream of their unit */
+	state.known = unit && strtol(unit, nullptr, 10) == getpid(); /* helpers write to the stream of their unit */
 	state.name = name;
 	state.level = level;
 	for (unsigned i = 0; wanted && i < ARRAY_SIZE(level_names); i++) {

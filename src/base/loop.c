@@ -113,7 +113,7 @@ static struct loop_watch *add(struct loop *l, int fd, void *arg)
 	struct loop_watch *w = calloc(1, sizeof(*w));
 
 	if (!w)
-		return NULL;
+		return nullptr;
 	w->loop = l;
 	w->fd = fd;
 	w->arg = arg;
@@ -141,11 +141,11 @@ struct loop_watch *loop_add_fd(struct loop *l, int fd, uint32_t events, loop_fd_
 	struct epoll_event ev = {.events = events, .data.ptr = w};
 
 	if (!w)
-		return NULL;
+		return nullptr;
 	w->fd_fn = fn;
 	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, fd, &ev) < 0) {
 		unlink_watch(w);
-		return NULL;
+		return nullptr;
 	}
 	return w;
 }
@@ -178,7 +178,7 @@ struct loop_watch *loop_read_first(struct loop *l, int fd)
 	struct loop_watch *w;
 
 	if (l->due->put_off == PUT_OFF_MOST || !sock_has_input(fd))
-		return NULL;
+		return nullptr;
 	w = loop_add_timer(l, 0, l->due->timer_fn, l->due->arg);
 	if (w)
 		w->put_off = l->due->put_off + 1;
@@ -190,7 +190,7 @@ void loop_remove(struct loop_watch *w)
 	if (!w || w->dead)
 		return;
 	if (w->fd >= 0)
-		(void)epoll_ctl(w->loop->epoll, EPOLL_CTL_DEL, w->fd, NULL);
+		(void)epoll_ctl(w->loop->epoll, EPOLL_CTL_DEL, w->fd, nullptr);
 	w->dead = true;
 	w->next_dead = w->loop->dead;
 	w->loop->dead = w;
@@ -229,7 +229,7 @@ int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, voi
 {
 	if (l->signal_fd >= 0)
 		return -EBUSY;
-	if (sigprocmask(SIG_BLOCK, set, NULL) < 0)
+	if (sigprocmask(SIG_BLOCK, set, nullptr) < 0)
 		return -errno;
 	l->signal_fd = signalfd(-1, set, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (l->signal_fd < 0)
@@ -371,7 +371,7 @@ static int wait_for_events(const struct loop *l, struct epoll_event events[ROUND
 	if (now < l->due_ns) /* what is expected comes first, and from elsewhere */
 		return epoll_wait(l->epoll, events, ROUND_EVENTS, ms);
 	if (deadline_ns - now <= EXACT_NS)
-		n = ppoll(both, ARRAY_SIZE(both), &(struct timespec){.tv_nsec = (long)(deadline_ns - now)}, NULL);
+		n = ppoll(both, ARRAY_SIZE(both), &(struct timespec){.tv_nsec = (long)(deadline_ns - now)}, nullptr);
 	else if (l->near_fd >= 0)
 		n = poll(both, ARRAY_SIZE(both), ms);
 	else

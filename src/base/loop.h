@@ -20,22 +20,22 @@ typedef void (*loop_timer_fn)(void *arg);
 typedef void (*loop_signal_fn)(void *arg, int signo);
 
 int loop_new(struct loop **ret) _must_check_; /* -errno */
-void loop_free(struct loop *l); /* NULL is legal; closes no fd that was given in */
+void loop_free(struct loop *l); /* nullptr is legal; closes no fd that was given in */
 
-/* Watches fd (not owned). Returns NULL when out of memory or refused by epoll. */
+/* Watches fd (not owned). Returns nullptr when out of memory or refused by epoll. */
 struct loop_watch *loop_add_fd(struct loop *l, int fd, uint32_t events, loop_fd_fn fn, void *arg);
 int loop_set_events(struct loop_watch *w, uint32_t events) _must_check_;
 
-/* Calls fn once at the deadline (CLOCK_MONOTONIC ns); the watch is then gone. NULL: out of memory. */
+/* Calls fn once at the deadline (CLOCK_MONOTONIC ns); the watch is then gone. nullptr: out of memory. */
 struct loop_watch *loop_add_timer(struct loop *l, uint64_t deadline_ns, loop_timer_fn fn, void *arg);
 void loop_set_deadline(struct loop_watch *timer, uint64_t deadline_ns);
 
 /* For the callback of a timer that awaits input on fd, where it may be we who are late. If there is unread input, the
- * timer is due again in the next round, and this is its new watch. NULL: there is none, or it has come for 1000 rounds
- * without ending the wait. */
+ * timer is due again in the next round, and this is its new watch. nullptr: there is none, or it has come for 1000
+ * rounds without ending the wait. */
 struct loop_watch *loop_read_first(struct loop *l, int fd);
 
-void loop_remove(struct loop_watch *w); /* NULL is legal; closes nothing */
+void loop_remove(struct loop_watch *w); /* nullptr is legal; closes nothing */
 
 /* Blocks the signals of the set in this process and calls fn for each that arrives. Once per loop. */
 int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg) _must_check_;

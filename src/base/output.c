@@ -24,7 +24,7 @@ static pid_t start(const char *const argv[], int out)
 	if (r == 0)
 		r = posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
 	if (r == 0)
-		r = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)argv, environ);
+		r = posix_spawnp(&pid, argv[0], &actions, nullptr, (char *const *)argv, environ);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	return r ? -r : pid;
 }
@@ -61,7 +61,7 @@ int output_of(const char *const argv[], uint64_t ns, char *text, size_t cap)
 	(void)close(ends[0]);
 	if (pid > 0) {
 		(void)kill(pid, SIGKILL);
-		(void)waitpid(pid, NULL, 0);
+		(void)waitpid(pid, nullptr, 0);
 	}
 	return r;
 }

@@ -76,7 +76,7 @@ void prompt_hurry(bool *relaxed, bool urgent)
 	if (*relaxed == !urgent)
 		return;
 	if (urgent) {
-		prompt_raise(0, NULL);
+		prompt_raise(0, nullptr);
 		*relaxed = false;
 		return;
 	}

@@ -22,7 +22,7 @@ struct prompt_saved {
 
 /* Gives the task (0: the caller) a higher weight and a short slice, so that it preempts busy ones when it wakes up:
  * sched_setattr(2); slices of single tasks since Linux 6.12. Needs CAP_SYS_NICE. What the caller forks is
- * as others are. saved may be NULL. */
+ * as others are. saved may be nullptr. */
 void prompt_raise(pid_t pid, struct prompt_saved *saved);
 /* The same for a caller that somebody may have started from a shell: the weight of that session stays. */
 void prompt_raise_daemon(void);

@@ -40,7 +40,7 @@ static int ask_kernel(int fd, unsigned command, unsigned kind, uint32_t id, void
 static bool xfs_is_without(int fd)
 {
 	_cleanup_fclose_ FILE *mounts = fopen("/proc/self/mountinfo", "re");
-	_cleanup_free_ char *line = NULL;
+	_cleanup_free_ char *line = nullptr;
 	char device[32];
 	struct statx x;
 	size_t cap = 0;
@@ -62,7 +62,7 @@ static bool machine_is_without(void)
 	char count[24];
 	ssize_t n = file_read_small("/proc/sys/fs/quota/allocated_dquots", count, sizeof(count));
 
-	return n > 0 ? strtoull(count, NULL, 10) == 0 : n == -ENOENT && access("/proc/sys/fs", F_OK) == 0;
+	return n > 0 ? strtoull(count, nullptr, 10) == 0 : n == -ENOENT && access("/proc/sys/fs", F_OK) == 0;
 }
 
 /* The kinds that the file system enforces, of ENFORCED; -errno: it may have any. */

@@ -14,7 +14,7 @@
 
 static rlim_t value_of(const char *word)
 {
-	return *word >= '0' && *word <= '9' ? strtoull(word, NULL, 10) : RLIM_INFINITY;
+	return *word >= '0' && *word <= '9' ? strtoull(word, nullptr, 10) : RLIM_INFINITY;
 }
 
 int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS])

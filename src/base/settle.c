@@ -34,7 +34,7 @@ int settle_begin(const char *run)
 	if (!settle_is_due(run))
 		return -ENOENT;
 	(void)snprintf(path, sizeof(path), "%s/" SETTLE_SOCKET, run);
-	return sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+	return sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 }
 
 void settle_closes(const char *run)
@@ -78,14 +78,14 @@ int settle_note_loss(const char *run, pid_t pid, enum settle_whose whose, uid_t 
 
 void settle_forget_ended(const char *run)
 {
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	const struct dirent *entry;
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/" NOTES, run);
 	d = opendir(path);
 	while (d && (entry = readdir(d))) {
-		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(entry->d_name, nullptr, 10);
 
 		if (pid > 0 && kill(pid, 0) < 0 && errno == ESRCH)
 			(void)unlinkat(dirfd(d), entry->d_name, 0);

@@ -34,7 +34,7 @@ static int resolve(const char *host, uint16_t port, bool passive, struct addrinf
 	int r;
 
 	if (host && (!*host || strcmp(host, "*") == 0))
-		host = NULL;
+		host = nullptr;
 	(void)snprintf(service, sizeof(service), "%u", port);
 	r = getaddrinfo(host, service, &hints, ret);
 	if (r != 0)
@@ -60,7 +60,7 @@ static int listen_at(const struct sockaddr *sa, socklen_t len, bool both)
 int sock_listen_tcp(const char *host, uint16_t port, struct err *e)
 {
 	const struct sockaddr_in6 all = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-	struct addrinfo *list = NULL;
+	struct addrinfo *list = nullptr;
 	int fd = -EADDRNOTAVAIL;
 
 	/* One socket for IPv6 and IPv4 (RFC 3493 5.3), whatever net.ipv6.bindv6only says; a kernel may have no IPv6. */
@@ -119,7 +119,7 @@ int sock_start_found(const struct addrinfo *found, const char *host, uint16_t po
 
 int sock_start_narrow(const char *host, uint16_t port, int segment, struct err *e)
 {
-	struct addrinfo *list = NULL;
+	struct addrinfo *list = nullptr;
 	int r = resolve(host, port, false, &list, e);
 
 	if (r < 0)

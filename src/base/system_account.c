@@ -44,7 +44,7 @@ bool is_system_account(uid_t uid)
 	    {61184, 65535}, /* systemd's dynamic users, and nobody */
 	    {(uid_t)-2, (uid_t)-2}, /* nfsnobody */
 	};
-	_cleanup_free_ char *defs = NULL;
+	_cleanup_free_ char *defs = nullptr;
 	struct err e = {0};
 
 	for (size_t i = 0; i < ARRAY_SIZE(reserved); i++)
@@ -69,8 +69,8 @@ int check_roots_file(const char *path, struct err *e)
 
 int exec_allow_has(const char *user, uid_t uid, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
-	char *line, *name, *lines = NULL, *names = NULL, id[16];
+	_cleanup_free_ char *text = nullptr;
+	char *line, *name, *lines = nullptr, *names = nullptr, id[16];
 	struct err why = {0};
 
 	if (check_roots_file(EXEC_ALLOW_FILE, &why) < 0)
@@ -78,9 +78,9 @@ int exec_allow_has(const char *user, uid_t uid, struct err *e)
 	if (text_read(EXEC_ALLOW_FILE, DEFS_MAX, &text, &why) < 0)
 		return err_set(e, -EPERM, EXEC_ALLOW_FILE ": %s", why.text);
 	(void)snprintf(id, sizeof(id), "%u", uid);
-	for (line = strtok_r(text, "\n", &lines); line; line = strtok_r(NULL, "\n", &lines)) {
+	for (line = strtok_r(text, "\n", &lines); line; line = strtok_r(nullptr, "\n", &lines)) {
 		line[strcspn(line, "#")] = '\0';
-		for (name = strtok_r(line, " \t,", &names); name; name = strtok_r(NULL, " \t,", &names))
+		for (name = strtok_r(line, " \t,", &names); name; name = strtok_r(nullptr, " \t,", &names))
 			if (!strcmp(name, user) || !strcmp(name, id))
 				return 1;
 	}

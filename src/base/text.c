@@ -141,7 +141,7 @@ int text_decode_ascii(const char *bytes, size_t n, char **ret, struct err *e)
 
 int text_read(const char *path, size_t max, char **ret, struct err *e)
 {
-	_cleanup_free_ char *bytes = NULL;
+	_cleanup_free_ char *bytes = nullptr;
 	size_t n = 0;
 	int r = file_read_all(path, max, &bytes, &n);
 

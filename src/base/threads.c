@@ -26,7 +26,7 @@ static DIR *open_if_several(pid_t pid)
 	struct stat st;
 	const char *path = proc_path(pid, "task");
 
-	return stat(path, &st) == 0 && st.st_nlink > 3 ? opendir(path) : NULL;
+	return stat(path, &st) == 0 && st.st_nlink > 3 ? opendir(path) : nullptr;
 }
 
 pid_t thread_walk_next(struct thread_walk *w)
@@ -38,7 +38,7 @@ pid_t thread_walk_next(struct thread_walk *w)
 	if (!w->dir)
 		w->dir = open_if_several(w->pid);
 	while (w->dir && (e = readdir(w->dir))) {
-		pid_t tid = (pid_t)strtol(e->d_name, NULL, 10);
+		pid_t tid = (pid_t)strtol(e->d_name, nullptr, 10);
 
 		if (tid > 0 && tid != w->pid)
 			return w->last = tid;
@@ -57,8 +57,8 @@ pid_t thread_walk_next_table(struct thread_walk *w)
 
 ssize_t thread_list(pid_t pid, pid_t **ret)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
-	_cleanup_free_ pid_t *v = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
+	_cleanup_free_ pid_t *v = nullptr;
 	size_t n = 0, cap = 0;
 	struct dirent *d;
 
@@ -66,7 +66,7 @@ ssize_t thread_list(pid_t pid, pid_t **ret)
 	if (!dir)
 		return errno == ENOENT ? -ESRCH : -errno;
 	while ((d = readdir(dir))) { /* in the order of their making: fs/proc/base.c, first_tid() */
-		pid_t tid = (pid_t)strtol(d->d_name, NULL, 10);
+		pid_t tid = (pid_t)strtol(d->d_name, nullptr, 10);
 
 		if (tid <= 0)
 			continue;
@@ -90,7 +90,7 @@ pid_t thread_process(pid_t tid)
 {
 	char text[24];
 
-	return proc_read_status(tid, "Tgid", text, sizeof(text)) < 0 ? tid : (pid_t)strtol(text, NULL, 10);
+	return proc_read_status(tid, "Tgid", text, sizeof(text)) < 0 ? tid : (pid_t)strtol(text, nullptr, 10);
 }
 
 int thread_open_flags(pid_t tid)

@@ -27,12 +27,12 @@
 #define SIBLING (CLONE_PARENT | CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)
 
 /* libc wants to know its thread's number (raise(3) sends to it), and lets the kernel write it where it has told it to
- * clear it at the end. NULL: a kernel without CONFIG_CHECKPOINT_RESTORE. */
+ * clear it at the end. nullptr: a kernel without CONFIG_CHECKPOINT_RESTORE. */
 static int *tid_address(void)
 {
-	int *tid = NULL;
+	int *tid = nullptr;
 
-	return prctl(PR_GET_TID_ADDRESS, &tid) < 0 ? NULL : tid;
+	return prctl(PR_GET_TID_ADDRESS, &tid) < 0 ? nullptr : tid;
 }
 
 pid_t zygote_fork(void)
@@ -43,7 +43,7 @@ pid_t zygote_fork(void)
 		errno = ENOSYS;
 		return -1;
 	}
-	return (pid_t)syscall(SYS_clone, SIBLING | SIGCHLD, NULL, NULL, tid, 0);
+	return (pid_t)syscall(SYS_clone, SIBLING | SIGCHLD, nullptr, nullptr, tid, 0);
 }
 
 /* A process that enters a group of version 2 waits for a grace period of RCU, some 6 to 15 ms; one that is born there
@@ -93,7 +93,7 @@ static void take_words(char *ask, size_t n, int *argc, char ***argv)
 
 	for (*argc = 0; p < ask + n && *argc < WORDS_MAX; p += strlen(p) + 1)
 		words[(*argc)++] = p;
-	words[*argc] = NULL;
+	words[*argc] = nullptr;
 	*argv = words;
 }
 
@@ -118,7 +118,7 @@ static void become_child(const char *group)
 	int r, null;
 
 	(void)setsid();
-	prompt_raise(0, NULL);
+	prompt_raise(0, nullptr);
 	r = *group ? file_write(group, "0", 1) : 0; /* "0" is the writer itself */
 	/* Whoever asked may have given up: then nobody would know of us. */
 	if (answer(r < 0 ? r : getpid()) < 0 || r < 0)

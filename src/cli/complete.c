@@ -59,26 +59,26 @@ static void offer_options(const struct line *l, const struct cli_option *list)
 static void offer_nodes(const struct line *l)
 {
 	struct sandbox s = {0};
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	const json_t *node;
 	struct err e = {0};
 	size_t i;
 
 	if (l->parent && !strcmp(l->parent->name, "sandbox")) {
-		if (sandbox_named(&s, NULL, &e) == 0 && sandbox_load(&s, &e) == 0)
+		if (sandbox_named(&s, nullptr, &e) == 0 && sandbox_load(&s, &e) == 0)
 			for (i = 0; i < s.n; i++)
 				offer(l, s.nodes[i].name, s.nodes[i].address);
 		sandbox_release(&s);
 		return;
 	}
-	if (client_ask(l->at, "Nodes", NULL, ANSWER_S, &reply, &e) == 0)
+	if (client_ask(l->at, "Nodes", nullptr, ANSWER_S, &reply, &e) == 0)
 		json_array_foreach(json_object_get(reply, "nodes"), i, node)
 		    offer(l, out_str(node, "name"), out_str(node, "state"));
 }
 
 static void offer_processes(const struct line *l)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	const json_t *process;
 	struct err e = {0};
 	char pid[24];
@@ -102,7 +102,7 @@ static void offer_help(const struct line *l)
 
 	for (int i = l->first; list && i < l->n - 1; i++) {
 		v = cli_find(list, l->word[i]);
-		list = v ? v->sub : NULL;
+		list = v ? v->sub : nullptr;
 	}
 	offer_verbs(l, list);
 }
@@ -121,7 +121,7 @@ static void offer_kind(struct line *l, const char *kind, size_t n)
 	if (islower((unsigned char)*word)) {
 		offer(l, word, "");
 	} else if (!strncmp(word, "NODE", 4)) {
-		comma = word[4] == ',' ? strrchr(l->typed + l->kept, ',') : NULL;
+		comma = word[4] == ',' ? strrchr(l->typed + l->kept, ',') : nullptr;
 		l->kept = comma ? (size_t)(comma + 1 - l->typed) : l->kept;
 		offer_nodes(l);
 	} else if (!strcmp(word, "PID")) {
@@ -175,7 +175,7 @@ static void offer_argument(struct line *l, int i)
 	const char *args = l->verb->args, *first = l->word[l->first], *word;
 	size_t n;
 
-	for (; args; args = (args = strstr(args, " | ")) ? args + 3 : NULL) {
+	for (; args; args = (args = strstr(args, " | ")) ? args + 3 : nullptr) {
 		if (i && islower((unsigned char)*args) && !memmem(args, strcspn(args, " "), first, strlen(first)))
 			continue;
 		word = synopsis_word(args, i, &n);
@@ -185,7 +185,7 @@ static void offer_argument(struct line *l, int i)
 
 static const struct cli_option *find_option(const struct cli_verb *v, const char *word)
 {
-	const struct cli_option *lists[] = {v ? v->options : NULL, cli_common_options};
+	const struct cli_option *lists[] = {v ? v->options : nullptr, cli_common_options};
 
 	for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
 		for (const struct cli_option *o = lists[i]; o && o->name; o++) {
@@ -198,7 +198,7 @@ static const struct cli_option *find_option(const struct cli_verb *v, const char
 				return o;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* The words but the '=' that bash makes a word of its own. */

@@ -73,7 +73,7 @@ static void man_verbs(void)
 			continue;
 		if (v->group)
 			(void)printf("# %s\n\n", v->group);
-		man_verb(NULL, v);
+		man_verb(nullptr, v);
 	}
 }
 

@@ -112,7 +112,7 @@ void cli_help_overview(FILE *f)
 
 int verb_help(struct cli *cx)
 {
-	const struct cli_verb *v = NULL, *parent = NULL, *list = cli_verbs;
+	const struct cli_verb *v = nullptr, *parent = nullptr, *list = cli_verbs;
 	struct err e = {0};
 
 	if (cx->argc == 0) {

@@ -60,7 +60,7 @@ static int into_file(const char *path, printer *print, const struct sim_column *
 
 static int run_all(struct cli *cx, const struct sim_scenario *s, uint64_t seed, struct err *e)
 {
-	struct sim_column columns[SIM_STRATEGIES_MAX] = {{.how = NULL}};
+	struct sim_column columns[SIM_STRATEGIES_MAX] = {{.how = nullptr}};
 	const char *list = cli_value(cx, "strategy");
 	int n = strategies(list ? list : usual, columns, e), i, r = n < 0 ? n : 0;
 
@@ -90,7 +90,7 @@ static int compare(struct cli *cx, const struct sim_scenario *s, uint64_t seed, 
 
 	if (given && cli_number(given, "scenarios", 1, 1e6, &scenarios, e) < 0)
 		return e->code;
-	r = sim_compare(s, (unsigned)scenarios, seed, cli_given(cx, "json") ? NULL : stderr, &c, e);
+	r = sim_compare(s, (unsigned)scenarios, seed, cli_given(cx, "json") ? nullptr : stderr, &c, e);
 	if (r < 0)
 		return r;
 	if (cli_given(cx, "json"))
@@ -146,9 +146,9 @@ static void tell_unused(struct cli *cx, const char *const *options, const char *
 
 int verb_sim(struct cli *cx)
 {
-	static const char *const of_one_run[] = {"strategy", "csv", "plot", NULL};
-	static const char *const of_scenarios[] = {"seed", "set", "compare", "scenarios", "json", NULL};
-	static const char *const of_comparisons[] = {"scenarios", NULL};
+	static const char *const of_one_run[] = {"strategy", "csv", "plot", nullptr};
+	static const char *const of_scenarios[] = {"seed", "set", "compare", "scenarios", "json", nullptr};
+	static const char *const of_comparisons[] = {"scenarios", nullptr};
 
 	if (cli_given(cx, "replay") || cli_given(cx, "rewrite")) {
 		tell_unused(cx, of_one_run, "on a recording");

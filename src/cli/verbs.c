@@ -5,8 +5,8 @@
  */
 #include "cli/core/cli.h"
 
-#define END_OPTIONS {0, NULL, NULL, NULL}
-#define END_EXAMPLES {NULL, NULL}
+#define END_OPTIONS {0, nullptr, nullptr, nullptr}
+#define END_EXAMPLES {nullptr, nullptr}
 #define OPTIONS(...)                     \
 	(const struct cli_option[])      \
 	{                                \
@@ -19,11 +19,11 @@
 	}
 
 /* clang-format off */
-#define OPT_JSON {0, "json", NULL, "print JSON with stable field names (see docs/control-interface.md) instead of text"}
+#define OPT_JSON {0, "json", nullptr, "print JSON with stable field names (see docs/control-interface.md) instead of text"}
 #define OPT_SANDBOX {0, "name", "NAME", "which sandbox, when there are several (default: $GODWIT_SANDBOX, else \"default\")"}
 
 const struct cli_option cli_common_options[] = {
-	{'h', "help", NULL, "show the help of this verb"},
+	{'h', "help", nullptr, "show the help of this verb"},
 	{0, "at", "NODE|SOCKET", "ask that daemon: the path of a control socket, or a node of the sandbox (default: $GODWIT_SOCKET)"},
 	END_OPTIONS
 };
@@ -41,8 +41,8 @@ static const struct cli_verb sandbox_verbs[] = {
 		.options = OPTIONS({0, "cpus-per-node", "F", "processors of a node, e.g. 0.5 (default: 1, or an equal share)"},
 			{0, "memory", "SIZE", "memory of a node, e.g. 512M or 2G (default: an equal share)"},
 			{0, "network", "SPEED,TIME", "speed and round trip of the network, e.g. 1Gbit,0.3ms (default: this machine's)"},
-			{0, "bare", NULL, "start the daemons, but make no cluster of them"},
-			{0, "keep", NULL, "leave everything in place when it fails, to look at it"}, OPT_SANDBOX),
+			{0, "bare", nullptr, "start the daemons, but make no cluster of them"},
+			{0, "keep", nullptr, "leave everything in place when it fails, to look at it"}, OPT_SANDBOX),
 		.examples = EXAMPLES({"sudo godwit sandbox up 4", "four nodes, n1 to n4"},
 			{"sudo godwit sandbox up 2 --cpus-per-node 0.5 --memory 512M", "two small nodes"},
 			{"sudo godwit sandbox up 2 --network 1Gbit,0.3ms", "as in an office"}),
@@ -110,7 +110,7 @@ static const struct cli_verb sandbox_verbs[] = {
 		.examples = EXAMPLES({"sudo godwit sandbox kill n1 daemon", "processes must not notice"}),
 		.run = verb_sandbox_kill, .min_args = 2, .max_args = 2,
 	},
-	{ .name = NULL },
+	{ .name = nullptr },
 };
 
 const struct cli_verb cli_verbs[] = {
@@ -145,20 +145,20 @@ const struct cli_verb cli_verbs[] = {
 			"Only the command itself goes to the node of --node, so put a wrapper first: timeout 1h godwit run --node n2 ./simulate. A godwit run "
 			"within the command begins a family of its own, which no option of the outer one covers.",
 		.options = OPTIONS({'n', "node", "NODE", "start, and move to that node as soon as it runs"},
-			{0, "home", NULL, "start at home, whatever the load; it may be moved later"},
-			{0, "pin", NULL, "never move it or its children automatically"},
+			{0, "home", nullptr, "start at home, whatever the load; it may be moved later"},
+			{0, "pin", nullptr, "never move it or its children automatically"},
 			{0, "memory", "SIZE", "it will need that much on one node, as 2G (default: what it took before)"},
-			{0, "queue", NULL, "also wait for a free processor"},
+			{0, "queue", nullptr, "also wait for a free processor"},
 			{0, "cpus", "N", "as --queue, for N free processors on one node"},
-			{0, "now", NULL, "never wait, even if memory is short"},
+			{0, "now", nullptr, "never wait, even if memory is short"},
 			{0, "treat", "HOW", "treat it and its children as cpu or io (see godwit treat)"},
 			{0, "patience", "TIME", "when it is away and the network gone, wait so long, as 2h (default: the node's setting, 5m)"},
 			{0, "checkpoints", "PERCENT", "checkpoints may take so much of its time; 0: none (default: the node's setting, 2%)"},
-			{0, "repeat-output", NULL, "stay safe although standard output or error goes into a pipe or a file that others read, and let --retry keep that output; lines may repeat"},
-			{0, "spill", NULL, "it may fit on no node: compute on the largest other one, with cold pages elsewhere; a slow rescue"},
-			{0, "report", NULL, "at the end, say where it has computed, what stayed here and why, and what to try next"},
-			{0, "wide", NULL, "tell common tools to start as many processes as the cluster has processors"},
-			{0, "mpi", NULL, "let the ranks move that the command starts, as a script around mpirun does"},
+			{0, "repeat-output", nullptr, "stay safe although standard output or error goes into a pipe or a file that others read, and let --retry keep that output; lines may repeat"},
+			{0, "spill", nullptr, "it may fit on no node: compute on the largest other one, with cold pages elsewhere; a slow rescue"},
+			{0, "report", nullptr, "at the end, say where it has computed, what stayed here and why, and what to try next"},
+			{0, "wide", nullptr, "tell common tools to start as many processes as the cluster has processors"},
+			{0, "mpi", nullptr, "let the ranks move that the command starts, as a script around mpirun does"},
 			{0, "retry", "N", "begin it again, at most N times, when it was lost with its host"}),
 		.examples = EXAMPLES({"godwit run ./simulate input", "moves to where there is room, and so do its children"},
 			{"godwit run --wide parallel gzip ::: a.log b.log", "as many at once as the cluster has processors"},
@@ -196,14 +196,14 @@ const struct cli_verb cli_verbs[] = {
 			"is killed, so is the other, with all that it has started.",
 		.options = OPTIONS({'n', "node", "NODE", "on that node"},
 			{0, "from", "NODE,NODE...", "on the least loaded of these"},
-			{0, "best", NULL, "on the least loaded of all, which is the default"},
+			{0, "best", nullptr, "on the least loaded of all, which is the default"},
 			{0, "dir", "DIR", "begin in that directory of the node, which need not be shared, instead of this one"},
-			{0, "own-dir", NULL, "where the named node does not share this directory, use it over the network"},
-			{0, "or-local", NULL, "run it here, and say so, when it cannot be begun there"},
-			{0, "no-stdin", NULL, "read nothing here: its standard input is empty"},
-			{0, "no-tty", NULL, "no terminal there, also when there is one here"},
-			{0, "time", NULL, "when it has ended, print where it ran, how long, and what it used"},
-			{0, "clear-env", NULL, "pass on no variables of the environment but those of --env"},
+			{0, "own-dir", nullptr, "where the named node does not share this directory, use it over the network"},
+			{0, "or-local", nullptr, "run it here, and say so, when it cannot be begun there"},
+			{0, "no-stdin", nullptr, "read nothing here: its standard input is empty"},
+			{0, "no-tty", nullptr, "no terminal there, also when there is one here"},
+			{0, "time", nullptr, "when it has ended, print where it ran, how long, and what it used"},
+			{0, "clear-env", nullptr, "pass on no variables of the environment but those of --env"},
 			{0, "env", "NAME,NAME...", "variables that --clear-env leaves"}),
 		.examples = EXAMPLES({"godwit exec make -C src", "on the node that has least to do"},
 			{"godwit exec --node n2 uname -n", "on n2"},
@@ -221,9 +221,9 @@ const struct cli_verb cli_verbs[] = {
 			{0, "remote", "PATTERN", "commands that match may run elsewhere, whatever they do; may be repeated"},
 			{0, "report", "FILE", "write a page (HTML) that shows which command ran when and where"},
 			{0, "tool", "PROGRAM", "that program instead of make: another GNU make, or ninja"},
-			{0, "sync", NULL, "ask the file server instead of caches; the default in a directory on NFS, SMB or FUSE"},
-			{0, "no-stdin", NULL, "the build has no standard input; without that, a command that has one which it shares runs here"},
-			{0, "quiet", NULL, "no summary"}),
+			{0, "sync", nullptr, "ask the file server instead of caches; the default in a directory on NFS, SMB or FUSE"},
+			{0, "no-stdin", nullptr, "the build has no standard input; without that, a command that has one which it shares runs here"},
+			{0, "quiet", nullptr, "no summary"}),
 		.examples = EXAMPLES({"godwit make", "as make -j with all nodes"},
 			{"godwit make --local '*install*' --report build.html all check", "with a page about it"},
 			{"godwit make --tool ninja -C build", "ninja instead of make"}),
@@ -247,7 +247,7 @@ const struct cli_verb cli_verbs[] = {
 			"process goes on where it was, and the message says why.\n\n"
 			"disk freezes it in a file at home. It has no memory then, and waits until it is moved again or gets a signal that it handles.\n\n"
 			"On its host, root sends a guest home by the number that godwit ps there shows; it is not sent there again automatically for an hour.",
-		.options = OPTIONS({'n', "dry-run", NULL, "move nothing; say whether it could move, every objection, and the expected cost"}, OPT_JSON),
+		.options = OPTIONS({'n', "dry-run", nullptr, "move nothing; say whether it could move, every objection, and the expected cost"}, OPT_JSON),
 		.examples = EXAMPLES({"godwit migrate 4711 n2", "to n2"}, {"godwit migrate 4711 home", "back to where it was started"},
 			{"godwit migrate --dry-run 4711 best", "what would happen"}),
 		.run = verb_migrate, .min_args = 2, .max_args = 2,
@@ -265,9 +265,9 @@ const struct cli_verb cli_verbs[] = {
 			"guest (it came from elsewhere). CPU is in processors, MOVES counts its moves, CALLS/s the system calls that go "
 			"home, REASON the word for what keeps it home or brought it home last; godwit why PID has the sentence. "
 			"A process that is away is SAFE if it would survive the death of its host; where the output is no terminal, REASON says safe instead.",
-		.options = OPTIONS({'a', "all", NULL, "also processes that are moved only by hand; with --cluster: of all users"},
-			{'c', "cluster", NULL, "your processes on all nodes, wherever they were started"},
-			{0, "ended", NULL, "those that have ended or were lost instead: when, how, and what they used"}, OPT_JSON),
+		.options = OPTIONS({'a', "all", nullptr, "also processes that are moved only by hand; with --cluster: of all users"},
+			{'c', "cluster", nullptr, "your processes on all nodes, wherever they were started"},
+			{0, "ended", nullptr, "those that have ended or were lost instead: when, how, and what they used"}, OPT_JSON),
 		.examples = EXAMPLES({"godwit ps", "what moves"}, {"godwit ps --cluster", "all that is yours"},
 			{"godwit ps --ended", "what has become of the others"}, {"godwit ps --all --json", "everything, for a script"}),
 		.run = verb_ps,
@@ -276,9 +276,9 @@ const struct cli_verb cli_verbs[] = {
 		.text = "The first lines answer: is my work running, could it be faster, what just happened. Below are the nodes, each with what "
 			"programs want of its processors, and your processes: where each is and why. Arrows choose one; m moves it, ? shows "
 			"all keys. From 100 columns and 30 rows on, each node also has a bar of its memory and a graph of its load. Into a pipe it prints the same once.",
-		.options = OPTIONS({'a', "all", NULL, "the processes of all users"}, {'1', "once", NULL, "print it once, as text"},
-			{0, "plain", NULL, "lines instead of a screen, for screen readers (also with GODWIT_PLAIN=1 or TERM=dumb)"},
-			{0, "still", NULL, "nothing flies from node to node"}, OPT_JSON),
+		.options = OPTIONS({'a', "all", nullptr, "the processes of all users"}, {'1', "once", nullptr, "print it once, as text"},
+			{0, "plain", nullptr, "lines instead of a screen, for screen readers (also with GODWIT_PLAIN=1 or TERM=dumb)"},
+			{0, "still", nullptr, "nothing flies from node to node"}, OPT_JSON),
 		.examples = EXAMPLES({"godwit top", "the whole cluster"}, {"godwit top --once", "the same as text, once"}),
 		.run = verb_top,
 	}, {
@@ -301,7 +301,7 @@ const struct cli_verb cli_verbs[] = {
 		.text = "A line for each time that one was begun by godwit run, moved, was refused by a node, came home, lost writes, ended, or was lost with its "
 			"host, the newest last. root sees those of all users. A node knows the processes that were started on it. "
 			"If godwitd stops, --follow waits up to a minute for the next one, and goes on.",
-		.options = OPTIONS({'f', "follow", NULL, "go on with what happens, until an interrupt"},
+		.options = OPTIONS({'f', "follow", nullptr, "go on with what happens, until an interrupt"},
 			{0, "since", "TIME", "only what is not older than that, as 30m, 2h or 1d"},
 			{0, "last", "N", "at most so many events (default: 1000)"}, OPT_JSON),
 		.examples = EXAMPLES({"godwit log --since 2h", "while you were away"}, {"godwit log 4711", "the way of one process"},
@@ -311,12 +311,12 @@ const struct cli_verb cli_verbs[] = {
 		.name = "pin", .args = "PID...", .summary = "do not move these processes automatically",
 		.text = "A pinned process stays where it is now; by hand (godwit migrate) it still moves. Children that it creates from "
 			"then on are pinned too; those that it has are not.",
-		.options = NULL, .examples = EXAMPLES({"godwit pin 4711", "stay"}),
+		.options = nullptr, .examples = EXAMPLES({"godwit pin 4711", "stay"}),
 		.run = verb_pin, .min_args = 1, .max_args = -1,
 	}, {
 		.name = "unpin", .args = "PID...", .summary = "let pinned processes move again",
 		.text = "The opposite of godwit pin.",
-		.options = NULL, .examples = EXAMPLES({"godwit unpin 4711", "go where there is room"}),
+		.options = nullptr, .examples = EXAMPLES({"godwit unpin 4711", "go where there is room"}),
 		.run = verb_unpin, .min_args = 1, .max_args = -1,
 	}, {
 		.name = "treat", .args = "auto|cpu|io|alone PID...", .summary = "say what kind of process it is",
@@ -324,7 +324,7 @@ const struct cli_verb cli_verbs[] = {
 			"count, it goes where the processors are. io: its place is at home; it is called home when it is away, and only leaves "
 			"when memory is short. alone: as godwit pin. A process may say it of itself, and children that it creates from then on "
 			"begin with it.",
-		.options = NULL, .examples = EXAMPLES({"godwit treat cpu 4711", "its calls will soon end"},
+		.options = nullptr, .examples = EXAMPLES({"godwit treat cpu 4711", "its calls will soon end"},
 			{"godwit treat io $$", "this shell and its children stay near their files; godwit run begins with auto again"}),
 		.run = verb_treat, .min_args = 2, .max_args = -1,
 	}, {
@@ -333,7 +333,7 @@ const struct cli_verb cli_verbs[] = {
 			"says where it was served. home: it made a trip, and took that long there. kept: the host answered from what it "
 			"keeps, or passes it on later. direct: the host used a file of its own. Small reads and writes in a row share a "
 			"line. Calls on memory, futexes and clocks are not shown. Lines are dropped if godwitd cannot keep up.",
-		.options = OPTIONS(OPT_JSON, {'a', "all", NULL, "with --json: also the calls that make no trip"}),
+		.options = OPTIONS(OPT_JSON, {'a', "all", nullptr, "with --json: also the calls that make no trip"}),
 		.examples = EXAMPLES({"godwit trace 4711", "what makes it slow when it is away"}),
 		.run = verb_trace, .min_args = 1, .max_args = 1,
 	}, {
@@ -380,7 +380,7 @@ const struct cli_verb cli_verbs[] = {
 			"guests end as when a node is lost. It comes back by a new token only.\n\n"
 			"renew-key: this node gets a new key, and the old one counts no more. Processes that are away, guests and commands go on.\n\n"
 			"When drain --wait is done, the machine can be switched off; else it says what is left, and why. Nothing comes home that does not fit there: it goes to another node, or stays, and drain --wait fails. A shutdown by systemd does it by itself.",
-		.options = OPTIONS({0, "wait", NULL, "drain, expel: return when nothing is left, and tell meanwhile what is"},
+		.options = OPTIONS({0, "wait", nullptr, "drain, expel: return when nothing is left, and tell meanwhile what is"},
 			{0, "timeout", "TIME", "--wait: for at most this long, as 90s or 10m (default: 1m)"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit node expel", "I need my machine for myself"}, {"sudo godwit node unblock", "guests are welcome again"},
 			{"sudo godwit node drain --wait && sudo reboot", "nobody loses anything"}),
@@ -423,7 +423,7 @@ const struct cli_verb cli_verbs[] = {
 		.text = "Prints one line. It serves one node, once, within three hours, unless the options say otherwise. It is a secret: who holds it can become a node.",
 		.options = OPTIONS({0, "uses", "N", "it serves so many nodes (default: 1)"},
 			{0, "for", "TIME", "it serves for so long, as 30m or 2d (default: 3h; at most 30d)"},
-			{0, "withdraw", NULL, "end all tokens that this node has made; with -, the one on standard input"}, OPT_JSON),
+			{0, "withdraw", nullptr, "end all tokens that this node has made; with -, the one on standard input"}, OPT_JSON),
 		.examples = EXAMPLES({"sudo godwit token | ssh root@other godwit join -", "without showing it to anybody"},
 			{"sudo godwit token --uses 4 --for 2h", "the same line for four machines"},
 			{"sudo godwit token --withdraw", "when all have joined, or somebody may have seen it"}),
@@ -450,12 +450,12 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "leave", .args = "", .summary = "leave the cluster and forget its keys",
 		.text = "Brings home what is away and sends home the guests first. Refused while something could not be brought home; may be repeated.",
-		.options = NULL, .examples = EXAMPLES({"sudo godwit leave", "a machine on its own again"}),
+		.options = nullptr, .examples = EXAMPLES({"sudo godwit leave", "a machine on its own again"}),
 		.run = verb_leave,
 	}, {
 		.name = "sandbox", .group = "Trying it out", .args = "VERB", .summary = "a whole cluster on this one machine",
 		.text = "For trying, teaching and testing. Needs root, but no configuration and no other machine.",
-		.options = NULL, .examples = EXAMPLES({"sudo godwit sandbox up 4", "four nodes in a few seconds"},
+		.options = nullptr, .examples = EXAMPLES({"sudo godwit sandbox up 4", "four nodes in a few seconds"},
 			{"sudo godwit sandbox on n1 godwit nodes", "look at them"}, {"sudo godwit sandbox down", "nothing is left"}),
 		.sub = sandbox_verbs,
 	}, {
@@ -472,9 +472,9 @@ const struct cli_verb cli_verbs[] = {
 		.options = OPTIONS({0, "strategy", "NAMES", "strategies with commas between them: none, round-robin, least-loaded, policy-place, policy-move, policy, economic, one-machine (default: all)"},
 			{0, "seed", "N", "of all luck (default: as the file says)"},
 			{0, "set", "SETTINGS", "change keys of the file, e.g. policy.window=32,network.loss_percent=5"},
-			{0, "compare", NULL, "all strategies on many scenarios drawn from the ranges in FILE"},
+			{0, "compare", nullptr, "all strategies on many scenarios drawn from the ranges in FILE"},
 			{0, "scenarios", "N", "how many scenarios --compare draws (default: as the file says)"},
-			{0, "replay", NULL, "FILE is a recording of godwitd --record: see that the policy decides the same again"},
+			{0, "replay", nullptr, "FILE is a recording of godwitd --record: see that the policy decides the same again"},
 			{0, "rewrite", "PATH", "instead of comparing: write there the recorded events with what this version decides"},
 			{0, "csv", "PATH", "write the results there, too, a line for each strategy"},
 			{0, "plot", "PATH", "draw two plots there, as SVG"}, OPT_JSON),
@@ -486,7 +486,7 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "help", .group = "Help", .args = "[VERB...]", .summary = "explain a verb, or list all",
 		.text = "godwit VERB --help shows the same.",
-		.options = NULL, .examples = EXAMPLES({"godwit help migrate", "the help of migrate"}, {"godwit help sandbox net", "of a verb of the second level"}),
+		.options = nullptr, .examples = EXAMPLES({"godwit help migrate", "the help of migrate"}, {"godwit help sandbox net", "of a verb of the second level"}),
 		.run = verb_help, .max_args = 2,
 	}, {
 		.name = "complete", .args = "SHELL WORD...", .summary = "what may be typed next",
@@ -495,9 +495,9 @@ const struct cli_verb cli_verbs[] = {
 	}, {
 		.name = "version", .args = "", .summary = "print the version",
 		.text = "godwit --version does the same.",
-		.options = NULL, .examples = EXAMPLES({"godwit version", "one line"}),
+		.options = nullptr, .examples = EXAMPLES({"godwit version", "one line"}),
 		.run = verb_version,
 	},
-	{ .name = NULL },
+	{ .name = nullptr },
 };
 /* clang-format on */

@@ -57,17 +57,17 @@ static int set_variable(struct buf *env, const char *text)
 	return append(env, text);
 }
 
-/* The value of argv[*i] if that is the option `name`: --name VALUE or --name=VALUE; NULL: it is another. */
+/* The value of argv[*i] if that is the option `name`: --name VALUE or --name=VALUE; nullptr: it is another. */
 static const char *value(char **argv, int argc, int *i, const char *name)
 {
 	size_t n = strlen(name);
 
 	/* NOLINTNEXTLINE(clang-analyzer-core.NonNullParamChecker): *i stays below argc */
 	if (strncmp(argv[*i], name, n) != 0)
-		return NULL;
+		return nullptr;
 	if (argv[*i][n] == '=')
 		return argv[*i] + n + 1;
-	return argv[*i][n] || *i + 1 >= argc ? NULL : argv[++*i];
+	return argv[*i][n] || *i + 1 >= argc ? nullptr : argv[++*i];
 }
 
 static int option(struct options *p, char **argv, int argc, int *i, struct err *e)

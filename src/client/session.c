@@ -413,7 +413,7 @@ static int describe(struct session *s, struct err *e)
 				      .merged = s->merged,
 				      .window = EXEC_WINDOW_BYTES,
 				      .argv = {buf_head(&o->argv), o->argv.len},
-				      .env = {o->env.len ? buf_head(&o->env) : NULL, o->env.len}};
+				      .env = {o->env.len ? buf_head(&o->env) : nullptr, o->env.len}};
 	int r;
 
 	if (s->tty)

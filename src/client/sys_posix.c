@@ -306,15 +306,15 @@ void sys_catch(void)
 	struct sigaction sa = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO}, old;
 
 	for (size_t i = 0; i < sizeof(signals) / sizeof(*signals); i++)
-		if (sigaction(signals[i].here, NULL, &old) == 0 && old.sa_handler != SIG_IGN)
-			(void)sigaction(signals[i].here, &sa, NULL);
+		if (sigaction(signals[i].here, nullptr, &old) == 0 && old.sa_handler != SIG_IGN)
+			(void)sigaction(signals[i].here, &sa, nullptr);
 }
 
 void sys_release_stop(void)
 {
 	struct sigaction old;
 
-	if (sigaction(SIGTSTP, NULL, &old) == 0 && old.sa_handler != SIG_IGN && old.sa_handler != SIG_DFL)
+	if (sigaction(SIGTSTP, nullptr, &old) == 0 && old.sa_handler != SIG_IGN && old.sa_handler != SIG_DFL)
 		(void)signal(SIGTSTP, SIG_DFL);
 }
 
@@ -346,15 +346,15 @@ void sys_stop(void)
 	(void)sigprocmask(SIG_BLOCK, &set, &mask);
 	if (typed == SIGTSTP && sigaction(SIGTSTP, &stops, &old) == 0) {
 		(void)kill(0, SIGTSTP);
-		(void)sigaction(SIGTSTP, &old, NULL);
+		(void)sigaction(SIGTSTP, &old, nullptr);
 	}
 	typed = 0;
 	if (sigpending(&set) < 0 || !sigismember(&set, SIGCONT))
 		(void)raise(SIGSTOP);
 	/* Our caller continues the command. A second SIGCONT might end its next stop. */
 	if (sigaction(SIGCONT, &(struct sigaction){.sa_handler = SIG_IGN}, &old) == 0)
-		(void)sigaction(SIGCONT, &old, NULL);
-	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+		(void)sigaction(SIGCONT, &old, nullptr);
+	(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 }
 
 /* The number here of a signal of Linux; those not in the table are the same everywhere (POSIX: 6, 9, 14, 15), or
@@ -379,7 +379,7 @@ int sys_end(int status)
 	(void)signal(signo, SIG_DFL);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, signo);
-	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
+	(void)sigprocmask(SIG_UNBLOCK, &set, nullptr);
 	(void)kill(signo == typed ? 0 : getpid(), signo); /* as in sys_stop() */
 	return 128 + signo;
 }

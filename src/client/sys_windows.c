@@ -41,14 +41,14 @@ static DWORD WINAPI serve(void *arg)
 	for (;;) {
 		(void)WaitForSingleObject(s->order, INFINITE);
 		if (input) {
-			if (!ReadFile(s->handle, s->bytes, PIECE, &s->n, NULL)) {
+			if (!ReadFile(s->handle, s->bytes, PIECE, &s->n, nullptr)) {
 				s->failed = GetLastError() != ERROR_BROKEN_PIPE && GetLastError() != ERROR_HANDLE_EOF;
 				s->n = 0;
 			}
 		} else {
 			DWORD at = 0, k;
 
-			while (at < s->n && WriteFile(s->handle, s->bytes + at, s->n - at, &k, NULL))
+			while (at < s->n && WriteFile(s->handle, s->bytes + at, s->n - at, &k, nullptr))
 				at += k;
 			s->ended = at < s->n;
 		}
@@ -57,16 +57,16 @@ static DWORD WINAPI serve(void *arg)
 	return 0;
 }
 
-/* NULL: no such stream, or no thread. */
+/* nullptr: no such stream, or no thread. */
 static bool begin(struct stream *s)
 {
 	HANDLE t;
 
 	if (s->begun)
 		return true;
-	s->order = CreateEvent(NULL, FALSE, FALSE, NULL);
-	s->done = CreateEvent(NULL, TRUE, s != &streams[0], NULL);
-	t = s->order && s->done ? CreateThread(NULL, 0, serve, s, 0, NULL) : NULL;
+	s->order = CreateEvent(nullptr, FALSE, FALSE, nullptr);
+	s->done = CreateEvent(nullptr, TRUE, s != &streams[0], nullptr);
+	t = s->order && s->done ? CreateThread(nullptr, 0, serve, s, 0, nullptr) : nullptr;
 	if (!t)
 		return false;
 	(void)CloseHandle(t);
@@ -94,7 +94,7 @@ int sys_begin(struct err *e)
 	if (page_out && atexit(restore_pages) == 0)
 		(void)SetConsoleOutputCP(CP_UTF8);
 	socket_event = WSACreateEvent();
-	signal_event = CreateEvent(NULL, TRUE, FALSE, NULL);
+	signal_event = CreateEvent(nullptr, TRUE, FALSE, nullptr);
 	return socket_event && signal_event ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
@@ -145,7 +145,7 @@ static SOCKET connect_one(const struct addrinfo *a, unsigned ms)
 	FD_SET(s, &out);
 	FD_SET(s, &failed);
 	if ((connect(s, a->ai_addr, (int)a->ai_addrlen) == 0 || WSAGetLastError() == WSAEWOULDBLOCK) &&
-	    select(0, NULL, &out, &failed, &t) > 0 && FD_ISSET(s, &out)) {
+	    select(0, nullptr, &out, &failed, &t) > 0 && FD_ISSET(s, &out)) {
 		(void)setsockopt(s, IPPROTO_TCP, TCP_NODELAY, (const char *)&nodelay, sizeof(nodelay));
 		return s;
 	}

@@ -23,20 +23,20 @@ static SSL_SESSION *session_of(SSL *ssl)
 	    SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION))
 		return s;
 	SSL_SESSION_free(s);
-	return NULL;
+	return nullptr;
 }
 
 static int use_key(SSL *ssl, const EVP_MD *md, const unsigned char **id, size_t *id_len, SSL_SESSION **ret)
 {
 	const struct tls *t = SSL_get_app_data(ssl);
 
-	*ret = NULL;
+	*ret = nullptr;
 	if (md && EVP_MD_get_type(md) != NID_sha256)
 		return 0;
 	*ret = session_of(ssl);
 	*id = (const unsigned char *)t->identity;
 	*id_len = strlen(t->identity);
-	return *ret != NULL;
+	return *ret != nullptr;
 }
 
 static SSL_CTX *new_ctx(void)
@@ -44,17 +44,17 @@ static SSL_CTX *new_ctx(void)
 	SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
 
 	if (!ctx)
-		return NULL;
+		return nullptr;
 	if (!SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) ||
 	    !SSL_CTX_set_ciphersuites(ctx, "TLS_AES_128_GCM_SHA256") ||
 	    !SSL_CTX_set1_groups_list(ctx, "X25519:P-256")) {
 		SSL_CTX_free(ctx);
-		return NULL;
+		return nullptr;
 	}
 	SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
 	/* No certificate is trusted: an end that does not know the key, but shows one, is refused. */
-	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, NULL);
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER, nullptr);
 	SSL_CTX_set_psk_use_session_callback(ctx, use_key);
 	return ctx;
 }
@@ -125,7 +125,7 @@ int tls_open(struct tls *t, const char *address, const char *port, uint8_t kind,
 	if (sys_send(t->socket, bytes, sizeof(bytes)) < 0)
 		return err_set(e, -ECONNRESET, "the connection broke at once");
 	ctx = new_ctx();
-	t->ssl = ctx ? SSL_new(ctx) : NULL;
+	t->ssl = ctx ? SSL_new(ctx) : nullptr;
 	SSL_CTX_free(ctx);
 	if (!t->ssl || !SSL_set_app_data(t->ssl, t) || !SSL_set_fd(t->ssl, (int)t->socket))
 		return err_set(e, -ENOMEM, "out of memory");
@@ -142,7 +142,7 @@ void tls_close(struct tls *t)
 	buf_release(&t->in);
 	buf_release(&t->out);
 	OPENSSL_cleanse(t->key, sizeof(t->key));
-	t->ssl = NULL;
+	t->ssl = nullptr;
 	t->socket = -1;
 }
 

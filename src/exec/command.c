@@ -317,7 +317,7 @@ static void start_late(void *arg)
 
 /* ---- start ------------------------------------------------------------------------------------------------------- */
 
-/* The strings of the field as an array with a NULL at its end, which the caller frees. -EPROTO, -ENOMEM. */
+/* The strings of the field as an array with a nullptr at its end, which the caller frees. -EPROTO, -ENOMEM. */
 static int words(struct wire_bytes b, char ***ret)
 {
 	char *p = (char *)(uintptr_t)b.data, *end = p + b.len, **list;
@@ -358,7 +358,7 @@ static struct command *command_new(struct executor *x, const struct wire_exec_st
 	struct command *c = calloc(1, sizeof(*c));
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	*c = (struct command){.next = x->commands, .executor = x, .id = m->id};
 	streams_init(c, m->window);
 	x->commands = c;
@@ -424,7 +424,7 @@ static void begin(struct executor *x, const struct wire_exec_start *m, struct ke
 int command_start(struct executor *x, const struct wire_exec_start *m)
 {
 	static struct keeper_start s; /* too big for comfort on a stack */
-	_cleanup_free_ char **argv = NULL, **env = NULL, **given = NULL;
+	_cleanup_free_ char **argv = nullptr, **env = nullptr, **given = nullptr;
 	struct err e = {0};
 	int r;
 

@@ -48,7 +48,7 @@ struct command {
 	pid_t supervisor; /* the keeper, which in a pid namespace is not keeper.pid; 0 until it says so */
 	pid_t group; /* in which it has begun */
 	bool quiet; /* it has ended, and only others still hold its terminal */
-	struct outlet *terminal; /* the one that reads the master, or NULL */
+	struct outlet *terminal; /* the one that reads the master, or nullptr */
 	bool starts; /* its keeper is past the point at which it could be given up */
 	bool started, ended, told;
 	uint8_t told_more; /* enum exec_more, once it is told */

@@ -100,7 +100,7 @@ static void idle(void *arg)
 {
 	struct broker *b = arg;
 
-	b->idle = NULL;
+	b->idle = nullptr;
 	b->ended = true;
 }
 
@@ -116,11 +116,11 @@ static void client_leave_line(struct client *c, bool cancel)
 	struct line *l = c->line;
 	struct wire_exec_cancel m = {.id = c->id};
 
-	c->line = NULL;
+	c->line = nullptr;
 	if (!l)
 		return;
 	if (l->asked == c)
-		l->asked = NULL;
+		l->asked = nullptr;
 	if (c->state == CLIENT_RUNNING) {
 		l->running--;
 		if (cancel && l->state == LINE_OPEN && wire_exec_cancel_encode(&m, link_out(l->link)) == 0)
@@ -195,7 +195,7 @@ static struct line *line_for(struct broker *b, const char *node, bool patient)
 		return l;
 	l = calloc(1, sizeof(*l));
 	if (!l)
-		return NULL;
+		return nullptr;
 	*l = (struct line){.next = b->lines, .broker = b, .patient = patient, .removed_mark = removed_mark(b->run)};
 	(void)snprintf(l->node, sizeof(l->node), "%s", node);
 	b->lines = l;
@@ -283,11 +283,11 @@ static void accept_client(void *arg, int fd, uint32_t events)
 	struct wire_exec_ping hello = {.id = 0};
 	struct client *c, **p;
 	uid_t uid;
-	int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	if (s < 0)
 		return;
-	c = sock_peer_cred(s, NULL, &uid, NULL) < 0 || uid != geteuid() ? NULL : calloc(1, sizeof(*c));
+	c = sock_peer_cred(s, nullptr, &uid, nullptr) < 0 || uid != geteuid() ? nullptr : calloc(1, sizeof(*c));
 	if (!c) {
 		(void)close(s);
 		return;
@@ -370,7 +370,7 @@ static void line_late(void *arg)
 	struct broker *b = l->broker;
 	struct err e = {0};
 
-	l->deadline = NULL;
+	l->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s does not answer", l->node);
 	line_fail(l, &e);
 	clients_sweep(b);
@@ -388,7 +388,7 @@ static struct client *first_waiting(const struct line *l)
 static void ask_for_link(struct line *l)
 {
 	struct wire_exec_need m = {.node = wire_str(l->node)};
-	struct client *c = l->asked ? NULL : first_waiting(l);
+	struct client *c = l->asked ? nullptr : first_waiting(l);
 
 	if (!c)
 		return;
@@ -610,7 +610,7 @@ static void dialled(void *arg, struct link *link, const struct err *why)
 	struct broker *b = l->broker;
 	struct err e = *why;
 
-	l->dial = NULL;
+	l->dial = nullptr;
 	l->link = link;
 	if (link) {
 		l->heard_ns = l->said_ns = clock_mono_ns();
@@ -645,7 +645,7 @@ static int on_link(struct client *c, const struct wire_header *h, const uint8_t 
 	    !wire_str_equal(m.node, l->node) || m.psk.len < LINK_PSK_MIN)
 		return -EPROTO;
 	wire_str_copy(address, sizeof(address), m.address);
-	l->asked = NULL;
+	l->asked = nullptr;
 	l->state = LINE_OPENING;
 	loop_remove(take_ptr(l->deadline));
 	const struct dial_to to = {l->node,       address, m.port, m.link_id, m.psk, clock_mono_ns() + OPEN_NS,

@@ -336,7 +336,7 @@ static void fork_ahead(void *arg)
 {
 	struct executor *x = arg;
 
-	x->ahead = NULL;
+	x->ahead = nullptr;
 	if (!x->next.pid && fork_keeper(x, &x->next) < 0)
 		x->next.pid = 0; /* the next command will say why */
 }
@@ -486,7 +486,7 @@ static int open_link(struct executor *x, struct err *e)
 	char identity[20];
 	int fd = -1, r;
 
-	r = order(x->daemon, WIRE_EXECUTOR_KEY, clock_mono_ns() + KEY_NS, key, &h, NULL);
+	r = order(x->daemon, WIRE_EXECUTOR_KEY, clock_mono_ns() + KEY_NS, key, &h, nullptr);
 	if (r == 0)
 		r = wire_executor_key_decode(&k, key + WIRE_HEADER_SIZE, h.length);
 	if (r == 0)
@@ -535,20 +535,20 @@ static int begin(struct executor *x)
 
 static int parse(struct orders *o, int argc, char **argv)
 {
-	static const struct option options[] = {{"run", required_argument, NULL, 'r'},
-						{"session", required_argument, NULL, 's'},
-						{"uid", required_argument, NULL, 'i'},
-						{"user", required_argument, NULL, 'u'},
+	static const struct option options[] = {{"run", required_argument, nullptr, 'r'},
+						{"session", required_argument, nullptr, 's'},
+						{"uid", required_argument, nullptr, 'i'},
+						{"user", required_argument, nullptr, 'u'},
 						{0}};
 	int opt;
 
-	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, "", options, nullptr)) != -1) {
 		if (opt == 'r')
 			o->run = optarg;
 		else if (opt == 's')
-			o->session = strtoull(optarg, NULL, 10);
+			o->session = strtoull(optarg, nullptr, 10);
 		else if (opt == 'i')
-			o->uid = (uid_t)strtoul(optarg, NULL, 10);
+			o->uid = (uid_t)strtoul(optarg, nullptr, 10);
 		else if (opt == 'u')
 			o->user = optarg;
 		else

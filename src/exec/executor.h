@@ -40,7 +40,7 @@ struct executor {
 	bool served; /* its command has come */
 	bool patient; /* as its commands say: EXEC_START */
 	bool paused; /* its command has stopped, and it with that: it says nothing; TCP's keepalive finds it gone */
-	struct serve *serve; /* NULL: no file was asked for */
+	struct serve *serve; /* nullptr: no file was asked for */
 	uint64_t files_patience_ns; /* as the first ping has said; 0: the link is not for files */
 	uint64_t heard_boot_ns; /* heard_ns by the clock that counts a suspend */
 	struct err over; /* why the link has ended, while files are served */

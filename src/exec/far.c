@@ -27,7 +27,7 @@ int far_top(const char *dir, char top[static PATH_MAX])
 
 int far_root(const char *node, char root[static PATH_MAX])
 {
-	FILE *mounts = *node ? setmntent("/proc/self/mounts", "re") : NULL;
+	FILE *mounts = *node ? setmntent("/proc/self/mounts", "re") : nullptr;
 	const struct mntent *m;
 	int r = -ENOENT;
 

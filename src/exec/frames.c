@@ -176,7 +176,7 @@ static uint64_t hash_bounds(uint64_t hash)
 
 static socklen_t broker_address(struct sockaddr_un *sa, const char *control, unsigned number)
 {
-	_cleanup_free_ char *groups = number < BROKER_SHARED ? cgroup_read(0) : NULL;
+	_cleanup_free_ char *groups = number < BROKER_SHARED ? cgroup_read(0) : nullptr;
 	char prefix[64];
 	uint64_t hash = hash_bounds(hash_text(hash_text(HASH_START, control), groups));
 	int n;
@@ -197,7 +197,7 @@ static int connect_own(const struct sockaddr_un *sa, socklen_t len)
 		return -errno;
 	if (connect(fd, (const struct sockaddr *)sa, len) < 0)
 		return -errno;
-	if (sock_peer_cred(fd, NULL, &uid, NULL) < 0 || uid != geteuid())
+	if (sock_peer_cred(fd, nullptr, &uid, nullptr) < 0 || uid != geteuid())
 		return -EPERM;
 	return fcntl(fd, F_SETFL, 0) < 0 ? -errno : take_fd(&fd);
 }

@@ -15,7 +15,7 @@ const char *named_next(struct named *n)
 
 		if (!n->rest || !*n->rest) {
 			if (!*n->argv)
-				return NULL;
+				return nullptr;
 			n->rest = *n->argv++;
 		}
 		n->rest += strspn(n->rest, between);
@@ -79,7 +79,7 @@ void fresh_command(char *const *argv)
 		dir = slash ? (size_t)(slash - path) : 0;
 		/* Most words of a long command lie in the directory of the one before. */
 		ask_from(path, dir && !strncmp(path, last, dir + 1) ? dir : 0);
-		memcpy(last, path, dir + (slash != NULL));
-		last[dir + (slash != NULL)] = '\0';
+		memcpy(last, path, dir + (slash != nullptr));
+		last[dir + (slash != nullptr)] = '\0';
 	}
 }

@@ -22,7 +22,7 @@ struct named {
 	char path[PATH_MAX];
 };
 
-/* The next word, valid until the next call; NULL: there is none. */
+/* The next word, valid until the next call; nullptr: there is none. */
 const char *named_next(struct named *n);
 
 void fresh_path(const char *path);

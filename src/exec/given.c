@@ -95,19 +95,19 @@ static int check_offset(const struct descriptor *d, bool strict, struct err *e)
 	    fd, fd, fd);
 }
 
-/* The descriptor of `flock [OPTION]... NUMBER`, or NULL. Its lock would end with the command. */
+/* The descriptor of `flock [OPTION]... NUMBER`, or nullptr. Its lock would end with the command. */
 static const char *locked_for_caller(char *const argv[])
 {
 	const char *slash = strrchr(*argv, '/'), *last = "";
 
 	if (strcmp(slash ? slash + 1 : *argv, "flock") != 0)
-		return NULL;
+		return nullptr;
 	while (*++argv) {
 		last = *argv;
 		if (*last != '-' && last[strspn(last, "0123456789.")])
-			return NULL;
+			return nullptr;
 	}
-	return *last && *last != '-' ? last : NULL;
+	return *last && *last != '-' ? last : nullptr;
 }
 
 static const char *what_is(int fd)
@@ -275,7 +275,7 @@ int given_find(struct given *ret, unsigned open, bool input, bool view, char *co
 	for (fd = 1; fd <= 2 && view && r == 0; fd++)
 		r = open >> fd & 1 ? add_output(ret, &n, fd, e) : 0;
 	while (r == 0 && dir && (de = readdir(dir))) {
-		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, NULL, 10);
+		fd = *de->d_name == '.' ? -1 : (int)strtol(de->d_name, nullptr, 10);
 		/* What we have opened ourselves closes when a program is executed, so nobody gave it to us. */
 		if (fd > 2 && !(fcntl(fd, F_GETFD) & FD_CLOEXEC))
 			r = add_one(ret, &n, open, fd, argv, script, strict && fd < SCRIPTS_END, e);

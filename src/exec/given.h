@@ -10,7 +10,7 @@
 #include "../base/err.h"
 
 struct given {
-	char **words; /* with a NULL at the end; NULL: there are none */
+	char **words; /* with a nullptr at the end; nullptr: there are none */
 	bool has_output; /* Standard output is among them. */
 	bool unsure; /* the command may lack some, which it did not seem to need */
 };

@@ -84,7 +84,7 @@ static void discard(const struct input *in, size_t n)
 	ssize_t k = 1;
 
 	for (; n && k > 0; n -= (size_t)k)
-		k = splice(in->copy[0], NULL, in->null, NULL, n, SPLICE_F_NONBLOCK);
+		k = splice(in->copy[0], nullptr, in->null, nullptr, n, SPLICE_F_NONBLOCK);
 }
 
 /* What is in the pipe behind that which was sent already. */

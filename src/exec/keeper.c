@@ -104,9 +104,9 @@ static bool children_gone(int signals, uint64_t deadline)
 	pid_t pid;
 
 	for (;;) {
-		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+		while ((pid = waitpid(-1, nullptr, WNOHANG)) > 0)
 			;
-		if (pid < 0 || !signal_children(0, NULL, 0))
+		if (pid < 0 || !signal_children(0, nullptr, 0))
 			return true;
 		if (sock_wait(signals, POLLIN, deadline) < 0)
 			return false;
@@ -126,14 +126,14 @@ static void end_all(const struct life *k)
 			(void)kill(-k->group, SIGHUP);
 			(void)kill(-k->group, SIGCONT);
 		}
-		(void)signal_children(SIGHUP, NULL, 0);
+		(void)signal_children(SIGHUP, nullptr, 0);
 		if (children_gone(k->signals, clock_mono_ns() + EXEC_GRACE_NS))
 			return;
 	}
 	do {
 		if (k->group > 0)
 			(void)kill(-k->group, SIGKILL);
-		(void)signal_children(SIGKILL, NULL, 0);
+		(void)signal_children(SIGKILL, nullptr, 0);
 	} while (!children_gone(k->signals, clock_mono_ns() + 20 * NSEC_PER_MSEC) && clock_mono_ns() < deadline);
 }
 
@@ -216,7 +216,7 @@ static void set_signals(uint64_t ignored, uint64_t blocked)
 		if (blocked >> (i - 1) & 1)
 			(void)sigaddset(&mask, i);
 	}
-	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 }
 
 /* The three descriptors, and those that were given besides; what else there is closes itself. They may lie in each
@@ -291,7 +291,7 @@ static pid_t start_command(struct life *k, const struct keeper_start *s, int tty
 		return -errno;
 	k->group = pid;
 	if (error)
-		(void)waitpid(pid, NULL, 0);
+		(void)waitpid(pid, nullptr, 0);
 	return error ? -error : pid;
 }
 
@@ -311,7 +311,7 @@ static void keep_files(struct life *k)
 	k->n_given = n;
 	for (i = 0; i < n; i++)
 		if (k->given[i].at_end)
-			note(k, NOTE_WRITES, k->given[i].number, NULL);
+			note(k, NOTE_WRITES, k->given[i].number, nullptr);
 }
 
 /* Says where the command has left its files; of standard input in its last note. */
@@ -349,9 +349,9 @@ static int take_content(const struct life *k, int from)
 
 	if (fd < 0)
 		return -errno;
-	note(k, NOTE_CONTENT, 0, NULL);
+	note(k, NOTE_CONTENT, 0, nullptr);
 	while (n > 0 || (n < 0 && errno == EINTR))
-		n = splice(from, NULL, fd, NULL, DESCRIPTORS_CONTENT, 0);
+		n = splice(from, nullptr, fd, nullptr, DESCRIPTORS_CONTENT, 0);
 	/* The end of the caller is the end of this pipe, too. */
 	if (poll(&caller, 1, 0) == 1 && caller.revents & (POLLHUP | POLLERR))
 		_exit(0);
@@ -505,7 +505,7 @@ static void look(struct life *k)
 		if (pid != k->main)
 			continue;
 		if (WIFSTOPPED(status)) {
-			note(k, NOTE_STOPPED, WSTOPSIG(status), NULL);
+			note(k, NOTE_STOPPED, WSTOPSIG(status), nullptr);
 			continue;
 		}
 		k->main = 0;
@@ -570,7 +570,7 @@ static int prepare(struct life *k)
 	int i;
 
 	(void)sigfillset(&set);
-	(void)sigprocmask(SIG_SETMASK, &set, NULL);
+	(void)sigprocmask(SIG_SETMASK, &set, nullptr);
 	for (i = 1; i < NSIG; i++)
 		(void)signal(i, SIG_DFL);
 	for (i = 0; i < RLIM_NLIMITS; i++)
@@ -658,7 +658,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	forget_loss();
 	k->served = true;
 	k->relay = s->relay;
-	k->tty = s->tty != NULL;
+	k->tty = s->tty != nullptr;
 	k->abrupt = s->abrupt;
 	k->delivered = k->interrupted = false;
 	k->begun_ns = settle_now_ns();
@@ -679,7 +679,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 	if (k->sync)
 		fresh_command(s->argv);
 	(void)umask(s->mask);
-	if (!note(k, NOTE_STARTS, 0, NULL)) { /* we were given up, and the caller may run it elsewhere */
+	if (!note(k, NOTE_STARTS, 0, nullptr)) { /* we were given up, and the caller may run it elsewhere */
 		(void)err_set(&e, -EPIPE, "the command is not started, as its executor no longer waits for it");
 		fail(k, EXEC_ERROR_NODE, &e);
 	}
@@ -695,7 +695,7 @@ static void begin(struct life *k, struct keeper_start *s, int error)
 			(void)close(s->fd[i]);
 	if (tty >= 0)
 		(void)close(tty);
-	note(k, NOTE_STARTED, k->main_on_node, NULL);
+	note(k, NOTE_STARTED, k->main_on_node, nullptr);
 }
 
 /* When the keeper exits, init kills the whole namespace at once, so that no script acts on the death of a child. */

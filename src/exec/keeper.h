@@ -33,8 +33,8 @@
 /* What the command is to find. */
 struct keeper_start {
 	struct place place;
-	char **argv, **env; /* NULL at their ends */
-	char **given; /* the same, words of descriptors.h; or NULL */
+	char **argv, **env; /* nullptr at their ends */
+	char **given; /* the same, words of descriptors.h; or nullptr */
 	struct view view;
 	struct rlimit limits[RLIM_NLIMITS];
 	uint64_t ignored, blocked; /* signals, bit N-1 for N */
@@ -46,7 +46,7 @@ struct keeper_start {
 	bool relay; /* it is a godwit exec: it is told which signals are for a whole group, and the broker that it may
 		     * have started goes on */
 	bool sync; /* godwit make --sync: see EXEC_START */
-	const char *tty; /* NULL: none */
+	const char *tty; /* nullptr: none */
 	bool abrupt; /* see EXEC_START */
 };
 

@@ -42,7 +42,7 @@ struct keeper_room {
 	char c;
 
 	(void)sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)sigprocmask(SIG_SETMASK, &all, nullptr);
 	if (fd > 3)
 		(void)close_range(3, (unsigned)fd - 1, 0);
 	(void)close_range((unsigned)fd + 1, ~0U, 0);
@@ -70,7 +70,7 @@ int keeper_maker_start(struct keeper_maker *ret)
 	int pair[2], r;
 
 	*ret = (struct keeper_maker){.fd = -1};
-	ret->room = mmap(NULL, ROOM_BYTES, PROT_NONE, RESERVED, -1, 0);
+	ret->room = mmap(nullptr, ROOM_BYTES, PROT_NONE, RESERVED, -1, 0);
 	if (ret->room == MAP_FAILED || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return -errno;
 	ret->pid = fork();
@@ -153,14 +153,14 @@ int keeper_again(struct keeper_maker *m, struct keeper *k)
 
 /* ---- beginning --------------------------------------------------------------------------------------------------- */
 
-/* n bytes of the room, for any type; NULL: it is full. */
+/* n bytes of the room, for any type; nullptr: it is full. */
 static void *take(struct keeper_room *room, size_t *used, size_t n)
 {
 	char *p = room->words + *used;
 
 	n = (n + 7) & ~7UL;
 	if (n > ROOM_BYTES - sizeof(*room) - *used)
-		return NULL;
+		return nullptr;
 	*used += n;
 	return p;
 }
@@ -170,7 +170,7 @@ static char *take_copy(struct keeper_room *room, size_t *used, const char *word)
 	size_t n = strlen(word) + 1;
 	char *p = take(room, used, n);
 
-	return p ? memcpy(p, word, n) : NULL;
+	return p ? memcpy(p, word, n) : nullptr;
 }
 
 static char **take_copies(struct keeper_room *room, size_t *used, char *const *words)
@@ -183,9 +183,9 @@ static char **take_copies(struct keeper_room *room, size_t *used, char *const *w
 	list = take(room, used, (n + 1) * sizeof(*list));
 	for (i = 0; list && i < n; i++)
 		if (!(list[i] = take_copy(room, used, words[i])))
-			return NULL;
+			return nullptr;
 	if (list)
-		list[n] = NULL;
+		list[n] = nullptr;
 	return list;
 }
 
@@ -203,8 +203,8 @@ int keeper_begin(struct keeper *k, const struct keeper_start *s)
 	*its = *s;
 	its->argv = take_copies(k->room, &used, s->argv);
 	its->env = take_copies(k->room, &used, s->env);
-	its->given = s->given ? take_copies(k->room, &used, s->given) : NULL;
-	its->tty = s->tty ? take_copy(k->room, &used, s->tty) : NULL;
+	its->given = s->given ? take_copies(k->room, &used, s->given) : nullptr;
+	its->tty = s->tty ? take_copy(k->room, &used, s->tty) : nullptr;
 	if (!its->argv || !its->env || (s->tty && !its->tty) || (s->given && !its->given))
 		r = -E2BIG;
 	k->view = keeper_view_key(s);

@@ -55,7 +55,7 @@ struct make_note {
 
 static inline bool make_is(const char *name, const char *part)
 {
-	return strstr(name, part) != NULL;
+	return strstr(name, part) != nullptr;
 }
 
 /* The command as people know it: the script, if it is one. */

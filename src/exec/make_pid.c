@@ -40,7 +40,7 @@ static bool is_script(const char *path)
 
 static bool script_asks(const char *path)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	size_t len;
 
 	return is_script(path) && (file_read_all(path, SCRIPT_MAX, &text, &len) < 0 || asks(text));

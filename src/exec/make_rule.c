@@ -316,7 +316,7 @@ static bool list(struct script *s, char end)
 
 /* ---- the whole --------------------------------------------------------------------------------------------------- */
 
-/* Is it SHELL -c SCRIPT, with whatever options? NULL: it is none. */
+/* Is it SHELL -c SCRIPT, with whatever options? nullptr: it is none. */
 static const char *script_of(char *const *argv)
 {
 	static const char *const shells[] = {"sh", "bash", "dash"};
@@ -327,12 +327,12 @@ static const char *script_of(char *const *argv)
 	for (i = 0; i < ARRAY_SIZE(shells) && strcmp(shells[i], name) != 0; i++)
 		;
 	if (i == ARRAY_SIZE(shells))
-		return NULL;
+		return nullptr;
 	while (argv[n] && (argv[n][0] == '-' || !strcmp(argv[n - 1], "-o") || !strcmp(argv[n - 1], "pipefail")))
 		n++;
 	return argv[n] && !argv[n + 1] && argv[n - 1][0] == '-' && argv[n - 1][1] != '-' && strchr(argv[n - 1], 'c')
 		   ? argv[n]
-		   : NULL;
+		   : nullptr;
 }
 
 /* A user who is told of a directory's last name alone would look for it in the makefile. */
@@ -367,7 +367,7 @@ void make_rule(struct make_rule *ret, const char *file, char *const *argv, char 
 	struct script s = {.l = &l, .p = script_of(argv)};
 	bool ok;
 
-	ret->why = NULL;
+	ret->why = nullptr;
 	ret->what[0] = ret->outputs[0] = '\0';
 	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/') {
 		(void)make_here(&l, "has no directory", argv[0]);

@@ -13,7 +13,7 @@
 constexpr size_t MAKE_OUTPUTS = 4096;
 
 struct make_rule {
-	const char *why; /* it is to run here; NULL: it may leave; "": it is too short for that, which is no news */
+	const char *why; /* it is to run here; nullptr: it may leave; "": it is too short for that, which is no news */
 	char what[48]; /* the program or word that decides */
 	char outputs[MAKE_OUTPUTS]; /* files behind > and -o, as many as fit, each with a newline */
 };

@@ -260,7 +260,7 @@ static bool operand(struct make_look *l, const char *word)
 {
 	static const char *const ends[] = {".a", ".o", ".so", ".la", ".lo", ".c", ".cc", ".cpp", ".cxx", ".s", ".S"};
 	const char *dot = strrchr(word, '.');
-	bool read = strstr(word, ".so.") != NULL;
+	bool read = strstr(word, ".so.") != nullptr;
 
 	if (*word == '@')
 		return make_here(l, "has its words in a file", word);
@@ -396,7 +396,7 @@ static bool use(struct make_look *l, char value, const char *word)
  * then it is taken for a file that is written. *next: what the next word is. */
 static bool option(struct make_look *l, const struct option *table, size_t n, const char *word, char *next)
 {
-	const struct option *found = NULL;
+	const struct option *found = nullptr;
 	const char *rest;
 	size_t k = 0;
 
@@ -478,7 +478,7 @@ static bool text_word(struct make_look *l, const char *word)
 static bool files_word(struct make_look *l, const char *word)
 {
 	/* An option with its value in it may name a directory: cp -t/usr/bin, --target-directory=/usr/bin. */
-	if (*word == '-' && (word[1] == '-' ? strchr(word, '=') != NULL : word[strcspn(word, "t")] && word[2]))
+	if (*word == '-' && (word[1] == '-' ? strchr(word, '=') != nullptr : word[strcspn(word, "t")] && word[2]))
 		return make_here(l, UNKNOWN, word);
 	return *word == '-' || !strcmp(word, "]") || !strcmp(word, "!") || !strcmp(word, "=") || !*word ||
 	       make_tool_path(l, word, true);
@@ -529,7 +529,7 @@ bool make_tool_word(struct make_look *l, const char *word)
 	case TOOL_OBJECTS:
 		if (*word == '@' || !strncmp(word, "--plugin", 8) || !strcmp(word, "-M"))
 			return make_here(l, "has its words in a file", word);
-		return *word == '-' ? option(l, NULL, 0, word, &l->tool.value)
+		return *word == '-' ? option(l, nullptr, 0, word, &l->tool.value)
 				    : make_tool_path(l, word, true) && named_file(l, word);
 	case TOOL_LIBTOOL:
 		return libtool_word(l, word);

@@ -67,7 +67,7 @@ static const char *value_of(char *const *env, const char *name)
 	for (; env && *env; env++)
 		if (!strncmp(*env, name, n) && (*env)[n] == '=')
 			return *env + n + 1;
-	return NULL;
+	return nullptr;
 }
 
 static bool is_tool(const char *word, size_t n)
@@ -99,7 +99,7 @@ static bool is_read_by_make(int fd)
 __attribute__((constructor)) static void begin(void)
 {
 	const char *name = program_invocation_short_name, *said = getenv("GODWIT_MAKE"), *level = getenv("MAKELEVEL"),
-		   *space = said ? strchr(said, ' ') : NULL;
+		   *space = said ? strchr(said, ' ') : nullptr;
 
 	find(&real_spawn, "posix_spawn");
 	find(&real_spawnp, "posix_spawnp");
@@ -111,7 +111,7 @@ __attribute__((constructor)) static void begin(void)
 	if (!space || (size_t)(space - said) >= sizeof(coordinator) || strlen(space + 1) >= sizeof(program) ||
 	    !is_tool(name, strlen(name)))
 		return;
-	is_make = strstr(name, "make") != NULL;
+	is_make = strstr(name, "make") != nullptr;
 	own_level = level ? atoi(level) : 0;
 	own_pid = getpid();
 	own_output = pipe_of(STDOUT_FILENO);
@@ -289,7 +289,7 @@ static void make_env(char **to, char *const *env, bool for_make)
 		text += strlen(text) + 1;
 		to -= !left;
 	}
-	*to = NULL;
+	*to = nullptr;
 }
 
 /* In a build that does one step after the other, godwit recipe would add a millisecond to each. Only a make without

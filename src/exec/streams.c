@@ -120,7 +120,7 @@ static void end_readers(void *arg)
 	_cleanup_close_ int slave = c->terminal->fd < 0 ? -1 : open_slave(c);
 	struct termios t;
 
-	c->deadline = NULL;
+	c->deadline = nullptr;
 	if (slave < 0 || tcgetattr(slave, &t) < 0)
 		return;
 	if (!(t.c_lflag & ICANON) && poll(&(struct pollfd){.fd = c->master, .events = POLLIN}, 1, 0) == 0) {
@@ -140,7 +140,7 @@ static void quiet(void *arg)
 	struct command *c = arg;
 	struct pollfd p = {.fd = c->terminal->fd, .events = POLLIN};
 
-	c->deadline = NULL;
+	c->deadline = nullptr;
 	if (poll(&p, 1, 0) == 1 && p.revents & POLLIN) { /* it is the caller who is slow */
 		streams_until_quiet(c);
 		return;
@@ -197,7 +197,7 @@ static void settles_late(void *arg)
 {
 	struct outlet *o = arg;
 
-	o->settle_deadline = NULL;
+	o->settle_deadline = nullptr;
 	has_settled(o, -1, 0);
 }
 
@@ -212,7 +212,7 @@ static bool awaits_closes(struct outlet *o)
 	    unread <= 0)
 		return false;
 	fd = settle_begin(x->run);
-	o->settling = fd < 0 ? NULL : loop_add_fd(x->loop, fd, EPOLLIN, has_settled, o);
+	o->settling = fd < 0 ? nullptr : loop_add_fd(x->loop, fd, EPOLLIN, has_settled, o);
 	if (!o->settling)
 		return false;
 	o->settle_fd = take_fd(&fd);
@@ -307,7 +307,7 @@ static void time_to_count(void *arg)
 {
 	struct command *c = arg;
 
-	c->in.count = NULL;
+	c->in.count = nullptr;
 	count_input(c);
 	executor_flush(c->executor);
 }
@@ -471,7 +471,7 @@ int streams_make(struct command *c, const struct wire_exec_start *m, struct keep
 	if (m->tty & 1 && (c->in.fd = fcntl(c->master, F_DUPFD_CLOEXEC, 3)) < 0)
 		return -errno;
 	/* Whatever of the outputs is the terminal comes through its one master. */
-	c->terminal = m->tty & 6 ? &c->out[m->tty & 2 ? 0 : 1] : NULL;
+	c->terminal = m->tty & 6 ? &c->out[m->tty & 2 ? 0 : 1] : nullptr;
 	if (c->terminal && (c->terminal->fd = fcntl(c->master, F_DUPFD_CLOEXEC, 3)) < 0)
 		return -errno;
 	return 0;

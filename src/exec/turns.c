@@ -18,13 +18,13 @@
 /* Our open file, under any number. */
 static bool has(pid_t pid, int fd)
 {
-	_cleanup_closedir_ DIR *fds = NULL;
+	_cleanup_closedir_ DIR *fds = nullptr;
 	const struct dirent *de;
 
 	fds = opendir(proc_path(pid, "fd"));
 	while (fds && (de = readdir(fds)))
 		if (*de->d_name != '.' &&
-		    syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, fd, strtol(de->d_name, NULL, 10)) == 0)
+		    syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, fd, strtol(de->d_name, nullptr, 10)) == 0)
 			return true;
 	return false;
 }
@@ -36,7 +36,7 @@ static size_t count_holders(int fd)
 	size_t n = 0;
 
 	while (all && (de = readdir(all))) {
-		pid_t pid = (pid_t)strtol(de->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(de->d_name, nullptr, 10);
 
 		n += pid > 0 && has(pid, fd);
 	}
@@ -49,7 +49,7 @@ static bool waits_for_commands(pid_t pid)
 	char path[256] = "";
 	const char *slash;
 
-	slash = readlink(proc_path(pid, "exe"), path, sizeof(path) - 1) > 0 ? strrchr(path, '/') : NULL;
+	slash = readlink(proc_path(pid, "exe"), path, sizeof(path) - 1) > 0 ? strrchr(path, '/') : nullptr;
 	for (size_t i = 0; slash && i < ARRAY_SIZE(programs); i++)
 		if (!strcmp(slash + 1, programs[i]))
 			return true;
@@ -61,7 +61,7 @@ static bool is_in_foreground_of(const struct proc_stat *shell)
 {
 	struct sigaction action;
 
-	return shell->pgrp == getpgrp() && sigaction(SIGINT, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
+	return shell->pgrp == getpgrp() && sigaction(SIGINT, nullptr, &action) == 0 && action.sa_handler != SIG_IGN;
 }
 
 bool turns_others_wait(int fd)
@@ -108,7 +108,7 @@ bool turns_has_rival(int fd)
 	const struct dirent *de;
 
 	while (all && (de = readdir(all))) {
-		pid_t pid = (pid_t)strtol(de->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(de->d_name, nullptr, 10);
 
 		if (pid > 0 && has(pid, fd) && !waits_for_commands(pid) && !is_self_or_ancestor(pid))
 			return true;

@@ -38,7 +38,7 @@ static int connect_as(uid_t uid, const char *run, struct err *e)
 	(void)snprintf(path, sizeof(path), "%s/control.sock", run);
 	if (uid != own && syscall(SYS_setresuid, -1, uid, -1) < 0)
 		return err_reason(e, REASON_NOT_PERMITTED, -errno, "cannot ask as user %u: %s", uid, strerror(errno));
-	fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
+	fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, nullptr);
 	if (uid != own && syscall(SYS_setresuid, -1, own, -1) < 0)
 		abort(); /* it would go on as somebody else */
 	return fd < 0 ? err_reason(e, REASON_NO_DAEMON, fd, "no godwitd answers on this node") : fd;
@@ -69,14 +69,14 @@ static void late(void *arg)
 	struct ask *a = arg;
 	struct err e = {0};
 
-	a->deadline = NULL;
+	a->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "the daemon has not answered in time");
-	answer(a, NULL, &e);
+	answer(a, nullptr, &e);
 }
 
 static void read_reply(struct ask *a)
 {
-	json_t *reply = json_loadb((const char *)buf_head(&a->in), a->in.len - 1, 0, NULL);
+	json_t *reply = json_loadb((const char *)buf_head(&a->in), a->in.len - 1, 0, nullptr);
 	const json_t *params = json_object_get(reply, "parameters");
 	const char *error = json_string_value(json_object_get(reply, "error"));
 	const char *sentence = json_string_value(json_object_get(params, "sentence"));
@@ -89,7 +89,7 @@ static void read_reply(struct ask *a)
 				 sentence);
 	else if (error)
 		(void)err_reason(&e, REASON_PROTOCOL, -EINVAL, "the daemon answered with the error %.100s", error);
-	answer(a, e.code ? NULL : params, &e);
+	answer(a, e.code ? nullptr : params, &e);
 	json_decref(reply);
 }
 
@@ -104,7 +104,7 @@ static void event(void *arg, int fd, uint32_t events)
 		return;
 	if (n <= 0) {
 		(void)err_reason(&e, REASON_NO_DAEMON, -EPIPE, "godwitd has ended the connection");
-		answer(a, NULL, &e);
+		answer(a, nullptr, &e);
 		return;
 	}
 	buf_commit(&a->in, (size_t)n);
@@ -116,8 +116,8 @@ struct ask *ask_daemon(struct loop *loop, const char *run, uid_t uid, const char
 		       unsigned seconds, ask_fn fn, void *arg, struct err *e)
 {
 	json_t *request = json_pack("{s:o}", "parameters", params ? params : json_object());
-	_cleanup_free_ char *text = NULL;
-	struct ask *a = NULL;
+	_cleanup_free_ char *text = nullptr;
+	struct ask *a = nullptr;
 	char name[64];
 	int fd;
 
@@ -129,12 +129,12 @@ struct ask *ask_daemon(struct loop *loop, const char *run, uid_t uid, const char
 		a = calloc(1, sizeof(*a));
 	if (!a) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	fd = connect_as(uid, run, e);
 	if (fd < 0) {
 		free(a);
-		return NULL;
+		return nullptr;
 	}
 	*a = (struct ask){.loop = loop, .fn = fn, .arg = arg, .fd = fd};
 	buf_init(&a->in, REPLY_MAX);
@@ -144,7 +144,7 @@ struct ask *ask_daemon(struct loop *loop, const char *run, uid_t uid, const char
 	if (!a->watch || !a->deadline || send(fd, text, strlen(text) + 1, MSG_NOSIGNAL) != (ssize_t)strlen(text) + 1) {
 		(void)err_reason(e, REASON_NO_DAEMON, -EPIPE, "godwitd takes no request");
 		ask_forget(a);
-		return NULL;
+		return nullptr;
 	}
 	return a;
 }

@@ -130,7 +130,7 @@ static void ask_by_path(fuse_req_t req, fuse_ino_t ino, struct wire_files_ask *m
 	if (!c)
 		return;
 	c->size = m->size;
-	error = inode_path(c->inode, NULL, path);
+	error = inode_path(c->inode, nullptr, path);
 	m->path = wire_str(path);
 	m->owner = inode_identity(c->inode);
 	if (error)
@@ -183,7 +183,7 @@ static void get_attributes(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info
 {
 	struct wire_files_ask m = {.what = FILES_LOOK};
 	struct inode *i = tree_inode(ino);
-	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : NULL; // NOLINT(performance-no-int-to-ptr)
+	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : nullptr; // NOLINT(performance-no-int-to-ptr)
 	const struct wire_file_entry *copied = i ? deferred_entry(i, fuse_req_ctx(req)->uid) : nullptr;
 	struct wire_file_entry e;
 
@@ -220,7 +220,7 @@ static void set_attributes(fuse_req_t req, fuse_ino_t ino, struct stat *st, int 
 				   .atime_ns = time_of(&st->st_atim, what & FUSE_SET_ATTR_ATIME_NOW),
 				   .mtime_ns = time_of(&st->st_mtim, what & FUSE_SET_ATTR_MTIME_NOW)};
 	struct inode *i = tree_inode(ino);
-	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : NULL; // NOLINT(performance-no-int-to-ptr)
+	struct file *f = fi ? (struct file *)(uintptr_t)fi->fh : nullptr; // NOLINT(performance-no-int-to-ptr)
 
 	for (size_t k = 0; k < ARRAY_SIZE(bits); k++)
 		m.flags |= what & bits[k].fuse ? bits[k].change : 0;
@@ -303,7 +303,7 @@ static void get_xattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t s
 	struct wire_file_entry e;
 
 	if (tree_inode(ino) && !(told_about(req, tree_inode(ino), &e) && e.plain))
-		ask_about(req, ino, NULL, &m, xattr_told);
+		ask_about(req, ino, nullptr, &m, xattr_told);
 	else
 		(void)fuse_reply_err(req, ENODATA);
 }
@@ -314,9 +314,9 @@ static void list_xattrs(fuse_req_t req, fuse_ino_t ino, size_t size)
 	struct wire_file_entry e;
 
 	if (!tree_inode(ino) || (told_about(req, tree_inode(ino), &e) && e.plain))
-		(void)(size ? fuse_reply_buf(req, NULL, 0) : fuse_reply_xattr(req, 0));
+		(void)(size ? fuse_reply_buf(req, nullptr, 0) : fuse_reply_xattr(req, 0));
 	else
-		ask_about(req, ino, NULL, &m, xattr_told);
+		ask_about(req, ino, nullptr, &m, xattr_told);
 }
 
 static void set_xattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size, int flags)

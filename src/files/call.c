@@ -8,7 +8,7 @@ struct call *call_new(fuse_req_t req, fuse_ino_t ino)
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct inode *i = tree_inode(ino);
-	struct call *c = i ? calloc(1, sizeof(*c)) : NULL;
+	struct call *c = i ? calloc(1, sizeof(*c)) : nullptr;
 
 	if (c) {
 		*c = (struct call){.tree = t, .req = req, .inode = i};
@@ -18,7 +18,7 @@ struct call *call_new(fuse_req_t req, fuse_ino_t ino)
 		free(c);
 	}
 	(void)fuse_reply_err(req, i ? ENOMEM : EPERM);
-	return NULL;
+	return nullptr;
 }
 
 void call_free(struct call *c)
@@ -57,7 +57,7 @@ int call_names(const struct call *c, const struct file *f, char path[static PATH
 	if (f)
 		m->file = f->number;
 	else
-		error = inode_path(c->inode, NULL, path);
+		error = inode_path(c->inode, nullptr, path);
 	m->path = wire_str(f || error ? "" : path);
 	return error;
 }

@@ -19,7 +19,7 @@ static unsigned long long field(const char *text, int number)
 {
 	for (int i = 2; text && i < number; i++)
 		text = strchr(text + 1, ' ');
-	return text ? strtoull(text, NULL, 10) : 0;
+	return text ? strtoull(text, nullptr, 10) : 0;
 }
 
 bool caller_is_killed(pid_t thread)
@@ -28,7 +28,7 @@ bool caller_is_killed(pid_t thread)
 	const char *rest;
 
 	rest = file_read_small(proc_path(thread, "task/%d/stat", thread), text, sizeof(text)) > 0 ? strrchr(text, ')')
-												  : NULL;
+												  : nullptr;
 	if (field(rest, FIELD_FLAGS) & PF_EXITING)
 		return WIFSIGNALED((int)field(rest, FIELD_STATUS));
 	return field(rest, FIELD_PENDING) & 1U << (SIGKILL - 1);

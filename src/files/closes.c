@@ -18,7 +18,7 @@
 
 struct closes_bar {
 	struct tree *tree;
-	struct file *file; /* NULL: the bar has ended */
+	struct file *file; /* nullptr: the bar has ended */
 };
 
 struct closing {
@@ -61,7 +61,7 @@ static void let_go(struct closes *all)
 static void connected(void *arg, int listening, uint32_t events)
 {
 	struct tree *t = arg;
-	_cleanup_close_ int fd = accept4(listening, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int fd = accept4(listening, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	struct close_waiter *w;
 	unsigned others = 0;
 	pid_t pid;
@@ -73,7 +73,7 @@ static void connected(void *arg, int listening, uint32_t events)
 	tree_read_requests(t); /* The kernel has queued the RELEASE before close() returned. */
 	for (w = t->closes.waiters; w; w = w->next)
 		others += w->uid == uid;
-	w = others < WAITERS_MOST ? malloc(sizeof(*w)) : NULL;
+	w = others < WAITERS_MOST ? malloc(sizeof(*w)) : nullptr;
 	if (!w)
 		return;
 	*w = (struct close_waiter){
@@ -104,7 +104,7 @@ static void pulse(void *arg)
 	struct tree *t = arg;
 	struct closes *all = &t->closes;
 
-	all->pulse = NULL;
+	all->pulse = nullptr;
 	let_go(all);
 	if (all->open || all->closing)
 		all->pulse = loop_add_timer(t->loop, clock_mono_ns() + NSEC_PER_SEC, pulse, t);
@@ -156,14 +156,14 @@ static void closed(void *arg, const struct wire_files_answer *a)
 static void forget_bar(struct file *f)
 {
 	if (f->bar)
-		take_ptr(f->bar)->file = NULL;
+		take_ptr(f->bar)->file = nullptr;
 }
 
 void closes_lift_bar(struct file *f)
 {
 	if (f->bar)
-		(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, NULL,
-				  NULL);
+		(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number},
+				  nullptr, nullptr);
 	forget_bar(f);
 }
 
@@ -195,14 +195,15 @@ void closes_barred(struct tree *t, struct file *f)
 		return;
 	}
 	free(b);
-	(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, NULL, NULL);
+	(void)!remote_ask(f->remote, &(struct wire_files_ask){.what = FILES_DROPPED, .file = f->number}, nullptr,
+			  nullptr);
 }
 
 void closes_follow(struct tree *t, struct file *f, uint64_t identity)
 {
 	struct wire_files_ask m = {.what = FILES_MAY, .path = wire_str("/"), .size = identity};
 	struct closes *all = &t->closes;
-	struct closing *c = f->awaited ? malloc(sizeof(*c)) : NULL;
+	struct closing *c = f->awaited ? malloc(sizeof(*c)) : nullptr;
 
 	forget_bar(f);
 	all->open -= f->awaited;
@@ -215,5 +216,5 @@ void closes_follow(struct tree *t, struct file *f, uint64_t identity)
 			      .until_ns = clock_mono_ns() + SETTLE_NS};
 	all->closing = c;
 	if (remote_ask(f->remote, &m, closed, c))
-		closed(c, NULL);
+		closed(c, nullptr);
 }

@@ -45,14 +45,14 @@ struct file *file_new(struct remote *r)
 	struct file *f = calloc(1, sizeof(*f));
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	*f = (struct file){.remote = r};
 	buf_init(&f->content, 0);
 	f->number = r->state == REMOTE_LOST ? 0 : remote_number(r, f);
 	if (f->number || r->state == REMOTE_LOST)
 		return f;
 	free(f);
-	return NULL;
+	return nullptr;
 }
 
 void file_loose(struct file *f)
@@ -85,7 +85,7 @@ void file_close(struct tree *t, struct file *f)
 		if (unhurried)
 			remote_mention(f->remote, &m);
 		else
-			(void)!remote_ask(f->remote, &m, NULL, NULL);
+			(void)!remote_ask(f->remote, &m, nullptr, nullptr);
 	}
 	if (f->number)
 		remote_number_free(f->remote, f->number);
@@ -157,7 +157,7 @@ static void set_up_claimed(struct call *c, const struct inode *i)
 	f->next_claimed = c->tree->claimed;
 	c->tree->claimed = f;
 	c->fi.direct_io = false;
-	c->fi.keep_cache = o != NULL;
+	c->fi.keep_cache = o != nullptr;
 }
 
 /* Gives the kernel a small file before it asks. That waits for pages that are being read, and leaves old ones behind
@@ -177,7 +177,7 @@ static void check_pause(void *arg)
 	struct file *f = arg;
 	uint64_t now = clock_mono_ns();
 
-	f->pause = NULL;
+	f->pause = nullptr;
 	if (now < f->reserved_ns + RESERVED_NS) {
 		f->pause = loop_add_timer(f->remote->all->loop, f->reserved_ns + RESERVED_NS, check_pause, f);
 		return;
@@ -262,12 +262,12 @@ struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_in
 	struct call *c = call_new(req, ino);
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	c->fi = *fi;
 	c->file = file_new(c->remote);
 	if (!c->file) {
 		call_fail(c, ENFILE);
-		return NULL;
+		return nullptr;
 	}
 	m->file = c->file->number;
 	m->flags = (uint32_t)fi->flags;
@@ -309,7 +309,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (!c)
 		return;
 	readers_note_open(c->tree, fuse_req_ctx(req)->pid, c->inode->node);
-	error = inode_path(c->inode, NULL, path);
+	error = inode_path(c->inode, nullptr, path);
 	m.to = reopen_held(c);
 	if (!m.to && (!error || error == ESTALE))
 		m.to = open_without_name(c, !error);
@@ -339,7 +339,7 @@ static void created(void *arg, const struct wire_files_answer *a)
 	struct fuse_entry_param p = {0};
 	struct file *f = c->file;
 	struct wire_file_entry e;
-	struct inode *i = tree_entry(a, &e) ? inode_look(&t->inodes, c->parent, c->name, &e) : NULL;
+	struct inode *i = tree_entry(a, &e) ? inode_look(&t->inodes, c->parent, c->name, &e) : nullptr;
 
 	if (!i) {
 		file_close(t, f);
@@ -401,7 +401,7 @@ static void release_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct file *f = file_of(fi);
-	struct call *c = f->kept && is_read_without_lease(f->inode) ? malloc(sizeof(*c)) : NULL;
+	struct call *c = f->kept && is_read_without_lease(f->inode) ? malloc(sizeof(*c)) : nullptr;
 
 	if (!c) {
 		file_close(t, f);
@@ -422,7 +422,7 @@ static void forgotten(void *arg)
 
 	if (!--f->notices && f->wanted && f->number) {
 		f->wanted = false;
-		(void)!remote_ask(f->remote, &m, NULL, NULL);
+		(void)!remote_ask(f->remote, &m, nullptr, nullptr);
 	}
 	file_loose(f);
 }
@@ -450,7 +450,7 @@ struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi)
 {
 	struct tree *t = fuse_req_userdata(req);
 	struct file *f = file_of(fi);
-	struct call *c = f->number ? calloc(1, sizeof(*c)) : NULL;
+	struct call *c = f->number ? calloc(1, sizeof(*c)) : nullptr;
 
 	deferred_open(f);
 	if (c)
@@ -489,7 +489,7 @@ static void read_file(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 		buf_release(&f->content);
 	if (f->content.len) {
 		left = m.at < f->content.len ? f->content.len - (size_t)off : 0;
-		(void)fuse_reply_buf(req, left ? (const char *)buf_head(&f->content) + off : NULL,
+		(void)fuse_reply_buf(req, left ? (const char *)buf_head(&f->content) + off : nullptr,
 				     left < size ? left : size);
 		return;
 	}
@@ -632,7 +632,7 @@ static void write_file(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 				   .at = (uint64_t)off,
 				   .data = {(const uint8_t *)bytes, size}};
 	size_t cost = size + WRITE_COST;
-	struct ahead *w = NULL;
+	struct ahead *w = nullptr;
 	struct call *c;
 	int error = f->error;
 

@@ -59,11 +59,11 @@ static struct inode *unname(struct inodes *all, struct inode **p)
 
 	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): an inode with a parent is in the table */
 	*p = i->next;
-	i->next = NULL;
+	i->next = nullptr;
 	free(take_ptr(i->name));
 	all->n--;
 	i->parent->children--;
-	i->parent = NULL;
+	i->parent = nullptr;
 	return i;
 }
 
@@ -119,16 +119,16 @@ bool inode_is(const struct inode *i, const struct wire_file_entry *e)
 
 struct inode *inode_look(struct inodes *all, struct inode *parent, const char *name, const struct wire_file_entry *e)
 {
-	struct inode **p = all->size ? find(all, parent, name) : NULL, *i = p ? *p : NULL;
+	struct inode **p = all->size ? find(all, parent, name) : nullptr, *i = p ? *p : nullptr;
 
 	if (i && !inode_is(i, e)) {
 		inode_loose(all, unname(all, p));
-		i = NULL;
+		i = nullptr;
 	}
 	if (!i) {
 		i = calloc(1, sizeof(*i));
 		if (!i)
-			return NULL;
+			return nullptr;
 		*i = (struct inode){.node = parent->node,
 				    .mount = parent->mount,
 				    .verbatim = parent->verbatim,
@@ -139,7 +139,7 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 				    .born_ns = e->born_ns};
 		if (set_name(all, i, parent, name) < 0) {
 			free(i);
-			return NULL;
+			return nullptr;
 		}
 	}
 	i->lookups++;
@@ -148,7 +148,7 @@ struct inode *inode_look(struct inodes *all, struct inode *parent, const char *n
 
 struct inode *inode_find(const struct inodes *all, const struct inode *parent, const char *name)
 {
-	return all->size ? *find(all, parent, name) : NULL;
+	return all->size ? *find(all, parent, name) : nullptr;
 }
 
 struct inode *inode_top(struct inodes *all, struct mount *mount, const char *node, bool verbatim)
@@ -174,7 +174,7 @@ void inode_forget(struct inodes *all, struct inode *i, uint64_t lookups)
 
 void inode_unname(struct inodes *all, const struct inode *parent, const char *name)
 {
-	struct inode **p = all->size ? find(all, parent, name) : NULL;
+	struct inode **p = all->size ? find(all, parent, name) : nullptr;
 
 	if (p && *p)
 		inode_loose(all, unname(all, p));
@@ -183,12 +183,12 @@ void inode_unname(struct inodes *all, const struct inode *parent, const char *na
 int inode_rename(struct inodes *all, struct inode *parent, const char *name, struct inode *new_parent,
 		 const char *new_name, bool exchange)
 {
-	struct inode **p = all->size ? find(all, parent, name) : NULL;
-	struct inode *i = p && *p ? unname(all, p) : NULL, *j;
+	struct inode **p = all->size ? find(all, parent, name) : nullptr;
+	struct inode *i = p && *p ? unname(all, p) : nullptr, *j;
 	int r = 0;
 
-	p = all->size ? find(all, new_parent, new_name) : NULL;
-	j = p && *p ? unname(all, p) : NULL;
+	p = all->size ? find(all, new_parent, new_name) : nullptr;
+	j = p && *p ? unname(all, p) : nullptr;
 	if (i)
 		r = set_name(all, i, new_parent, new_name);
 	if (j && exchange && r == 0)
@@ -203,7 +203,7 @@ int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX
 	size_t at = PATH_MAX, n;
 
 	ret[at] = '\0';
-	for (; name || !i->top; name = NULL) {
+	for (; name || !i->top; name = nullptr) {
 		const char *part = name ? name : i->name;
 
 		if (!part)

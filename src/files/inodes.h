@@ -24,7 +24,7 @@ struct mount;
 
 struct inode {
 	struct inode *next; /* of the same hash */
-	struct inode *parent; /* NULL: the root of a node, or it has lost its name */
+	struct inode *parent; /* nullptr: the root of a node, or it has lost its name */
 	char *name;
 	char *target; /* of a symbolic link, as the kernel is told it; nullptr if it may not be read */
 	const char *node;
@@ -50,7 +50,7 @@ struct inode {
 	bool lent_anew; /* with another size, which the kernel takes only when who has asked runs again */
 	pid_t refused; /* the thread that has last got ESTALE from opening it */
 	bool locked; /* somebody here has had a lock on it */
-	struct dir_lock *dir_lock; /* or NULL */
+	struct dir_lock *dir_lock; /* or nullptr */
 	struct file *files; /* through which it is open */
 };
 
@@ -61,10 +61,11 @@ struct inodes {
 	uint64_t serial; /* the last one */
 };
 
-/* The inode of that name, for the file that the entry describes; the kernel is told of it once more. NULL: no memory.
+/* The inode of that name, for the file that the entry describes; the kernel is told of it once more. nullptr: no
+ * memory.
  */
 struct inode *inode_look(struct inodes *all, struct inode *parent, const char *name, const struct wire_file_entry *e);
-struct inode *inode_find(const struct inodes *all, const struct inode *parent, const char *name); /* NULL: none */
+struct inode *inode_find(const struct inodes *all, const struct inode *parent, const char *name); /* nullptr: none */
 /* The root of a node. node stays the caller's, and must stay. */
 struct inode *inode_top(struct inodes *all, struct mount *mount, const char *node, bool verbatim);
 void inode_forget(struct inodes *all, struct inode *i, uint64_t lookups);
@@ -76,7 +77,8 @@ void inode_unname(struct inodes *all, const struct inode *parent, const char *na
 int inode_rename(struct inodes *all, struct inode *parent, const char *name, struct inode *new_parent,
 		 const char *new_name, bool exchange) _must_check_;
 
-/* Its path on its node, with name behind it unless that is NULL. 0, ENAMETOOLONG, or ESTALE: it has lost its name. */
+/* Its path on its node, with name behind it unless that is nullptr. 0, ENAMETOOLONG, or ESTALE: it has lost its name.
+ */
 int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX + 1]) _must_check_;
 
 uint64_t inode_identity(const struct inode *i); /* for a question by its path: files.h */

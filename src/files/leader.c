@@ -81,7 +81,7 @@ static void *thread(void *arg)
 	all.followers--;
 	all.threads = LEADER_THREADS_MAX; /* no other one would get a umask of its own either */
 	(void)pthread_mutex_unlock(&all.lock);
-	return NULL;
+	return nullptr;
 }
 
 void leader_run(void (*round)(void *arg), void *arg)
@@ -102,7 +102,7 @@ bool leader_has_follower(void)
 	(void)pthread_mutex_lock(&all.lock);
 	if (!all.followers && all.threads < LEADER_THREADS_MAX && pthread_attr_init(&attr) == 0) {
 		(void)pthread_attr_setstacksize(&attr, STACK_BYTES);
-		all.followers = pthread_create(&id, &attr, thread, NULL) == 0;
+		all.followers = pthread_create(&id, &attr, thread, nullptr) == 0;
 		all.threads += all.followers;
 		(void)pthread_attr_destroy(&attr);
 	}

@@ -56,7 +56,7 @@ void listing_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	m.flags = dir_lock_may_follow(fi->flags) ? FILES_TRY_LOCK : 0;
 	m.owner = inode_identity(c->inode);
 	/* The caller does not see the mount on it, and could not tell that it leaves its file system. */
-	error = c->inode->mount_point ? EXDEV : inode_path(c->inode, NULL, path);
+	error = c->inode->mount_point ? EXDEV : inode_path(c->inode, nullptr, path);
 	m.path = wire_str(path);
 	ask_open(c, &m, error, dir_opened);
 }

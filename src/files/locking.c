@@ -25,7 +25,7 @@ void locking_forget_owner(const struct file *f, uint64_t owner)
 
 		while (*p && (*p)->id != owner)
 			p = &(*p)->next;
-		found = other->remote == f->remote ? *p : NULL;
+		found = other->remote == f->remote ? *p : nullptr;
 		if (found)
 			*p = found->next;
 		free(found);
@@ -44,7 +44,7 @@ static void lock_again(void *arg)
 {
 	struct call *c = arg;
 
-	c->again = NULL;
+	c->again = nullptr;
 	if (c->flags) /* interrupted */
 		call_fail(c, EINTR);
 	else
@@ -96,7 +96,7 @@ static void note_locks(const struct call *c, const struct wire_files_answer *a)
 	if (c->lock.what != FILES_LOCK || a->error)
 		return;
 	locking_forget_owner(c->file, c->lock.owner);
-	o = a->value ? malloc(sizeof(*o)) : NULL;
+	o = a->value ? malloc(sizeof(*o)) : nullptr;
 	if (o) {
 		*o = (struct lock_owner){c->file->owners, c->lock.owner};
 		c->file->owners = o;
@@ -110,7 +110,7 @@ static void lock_told(void *arg, const struct wire_files_answer *a)
 	note_locks(c, a);
 	holders_note(c->file);
 	if (a->error != -EAGAIN || !c->size) {
-		fuse_req_interrupt_func(c->req, NULL, NULL);
+		fuse_req_interrupt_func(c->req, nullptr, nullptr);
 		if (!a->error && !unlocks(&c->lock))
 			catch_up(c, a);
 		if (a->error)

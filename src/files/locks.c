@@ -75,14 +75,14 @@ static int list_locks(int fd, char **ret)
 
 bool locks_remain(int fd)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 
 	return list_locks(fd, &text) < 0 || strstr(text, "OFDLCK");
 }
 
 static int copy_read_locks(int from, int to)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	long long first, last;
 	int r = list_locks(from, &text);
 
@@ -132,7 +132,7 @@ int locks_of(struct locker **list, uint64_t owner, int fd)
 void locks_end_owner(struct locker **list, uint64_t owner, int fd)
 {
 	struct stat st;
-	struct locker **p = *list && fstat(fd, &st) == 0 ? find(list, owner, &st) : NULL;
+	struct locker **p = *list && fstat(fd, &st) == 0 ? find(list, owner, &st) : nullptr;
 
 	if (p && *p)
 		drop(p);

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-struct locker; /* a list of them; NULL is the empty one */
+struct locker; /* a list of them; nullptr is the empty one */
 
 /* The descriptor for F_OFD_SETLK by which owner locks the file that is open as fd. It stays the list's. -errno */
 int locks_of(struct locker **list, uint64_t owner, int fd);

@@ -23,7 +23,7 @@ static long status_of(pid_t thread, const char *key)
 {
 	char text[64];
 
-	return thread && proc_read_status(thread, key, text, sizeof(text)) == 0 ? strtol(text, NULL, 10) : 0;
+	return thread && proc_read_status(thread, key, text, sizeof(text)) == 0 ? strtol(text, nullptr, 10) : 0;
 }
 
 static void name_of(pid_t pid, char *ret, size_t cap)
@@ -53,7 +53,7 @@ static void describe(const struct file *f, char *ret, size_t cap)
 	char path[PATH_MAX + 1];
 	size_t n;
 
-	if (inode_path(f->inode, NULL, path))
+	if (inode_path(f->inode, nullptr, path))
 		(void)snprintf(path, sizeof(path), "a removed file");
 	n = strlen(path);
 	(void)snprintf(ret, cap, "%s%.*s on %s", n > PATH_SHOWN ? "..." : "", PATH_SHOWN,
@@ -72,7 +72,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 		call_fail(c, (int)c->flags);
 }
 
-/* c, which may be NULL, fails when the daemon knows. */
+/* c, which may be nullptr, fails when the daemon knows. */
 static void tell(struct tree *t, struct call *c, uid_t uid, pid_t pid, char *name, struct err *loss)
 {
 	struct err e = {0};
@@ -86,7 +86,7 @@ static void tell(struct tree *t, struct call *c, uid_t uid, pid_t pid, char *nam
 				  "uid", (json_int_t)uid, "command", json_string(text_repair(name)), "why",
 				  json_string(text_repair(loss->text))),
 			ASK_SECONDS, told, c, &e))
-		told(c, NULL, &e);
+		told(c, nullptr, &e);
 }
 
 void loss_await_daemon(struct tree *t)
@@ -102,7 +102,7 @@ static void tell_kill(struct tree *t, pid_t pid, const char *why, const char *wh
 
 	name_of(pid, name, sizeof(name));
 	(void)err_set(&loss, -ENOLCK, "%s (process %d) is killed, because %s %s", name, pid, why, what);
-	tell(t, NULL, (uid_t)status_of(pid, "Uid"), pid, name, &loss);
+	tell(t, nullptr, (uid_t)status_of(pid, "Uid"), pid, name, &loss);
 }
 
 void loss_tell_lock(struct tree *t, const struct file *f, pid_t pid)

@@ -59,7 +59,7 @@ static int serve(const char *run, const char *tree_dir, struct err *e)
 	int survivor = holders_start_survivor(run, tree_dir, e);
 	static struct state state;
 	static struct tree tree;
-	struct loop *loop = NULL;
+	struct loop *loop = nullptr;
 	char dir[300];
 	sigset_t set;
 	int r;

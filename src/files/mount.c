@@ -72,7 +72,7 @@ static void unmount_dead(const char *dir)
 
 bool mount_would_hide(const char *dir)
 {
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	const struct dirent *entry;
 
 	unmount_dead(dir);
@@ -88,7 +88,7 @@ int mount_open(struct mount *m, struct loop *loop, const char *dir, const char *
 {
 	static const struct fuse_custom_io io = {.read = read_request, .writev = write_answer};
 	char name[] = "godwit-files", option[] = "-o", options[128] = "allow_other,fsname=godwit,subtype=godwit";
-	char *argv[] = {name, option, options, NULL};
+	char *argv[] = {name, option, options, nullptr};
 	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
 	int fd, r;
 
@@ -110,7 +110,8 @@ int mount_open(struct mount *m, struct loop *loop, const char *dir, const char *
 		return err_set(e, -EPERM, "%s cannot be mounted", dir);
 	}
 	fd = fuse_session_fd(m->session);
-	(void)mount(NULL, dir, NULL, MS_SHARED, NULL); /* Mounts below it have to reach other mount namespaces. */
+	(void)mount(nullptr, dir, nullptr, MS_SHARED,
+		    nullptr); /* Mounts below it have to reach other mount namespaces. */
 	m->dir = strdup(dir);
 	if (m->dir && fuse_session_custom_io(m->session, &io, fd) == 0 &&
 	    fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) == 0)

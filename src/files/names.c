@@ -18,12 +18,12 @@ static struct call *name_call(fuse_req_t req, fuse_ino_t parent, const char *nam
 	int error;
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	c->parent = take_ptr(c->inode);
 	error = strlen(name) > NAME_MAX ? ENAMETOOLONG : inode_path(c->parent, name, path);
 	if (error) {
 		call_fail(c, error);
-		return NULL;
+		return nullptr;
 	}
 	(void)snprintf(c->name, sizeof(c->name), "%s", name);
 	return c;
@@ -323,7 +323,7 @@ static void link_name(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, con
 
 	if (!c)
 		return;
-	error = !i || strcmp(i->node, c->parent->node) != 0 ? EXDEV : inode_path(i, NULL, path);
+	error = !i || strcmp(i->node, c->parent->node) != 0 ? EXDEV : inode_path(i, nullptr, path);
 	if (error) {
 		call_fail(c, error);
 		return;

@@ -71,8 +71,8 @@ static int add_thread(struct notices *n)
 
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	r = -pthread_create(&thread, NULL, run, n);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	r = -pthread_create(&thread, nullptr, run, n);
+	(void)pthread_sigmask(SIG_SETMASK, &old, nullptr);
 	if (r < 0)
 		return r;
 	(void)pthread_detach(thread);
@@ -105,7 +105,7 @@ static void *run(void *arg)
 	n->idle--;
 	n->threads--;
 	(void)pthread_mutex_unlock(&n->lock);
-	return NULL;
+	return nullptr;
 }
 
 static void told(void *arg, int fd, uint32_t events)
@@ -143,7 +143,7 @@ static bool add(struct notices *n, fuse_ino_t ino, struct notice notice)
 
 	(void)pthread_mutex_lock(&n->lock);
 	found = tfind(&(struct queue){.ino = ino}, &n->queues, by_ino);
-	q = found ? *found : notice.done ? NULL : new_queue(n, ino);
+	q = found ? *found : notice.done ? nullptr : new_queue(n, ino);
 	if (q) {
 		struct notice *o = needed(malloc(sizeof(*o)));
 

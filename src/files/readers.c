@@ -37,6 +37,6 @@ void readers_note_read(struct tree *t, pid_t thread, const char *node, size_t by
 	(void)!ask_daemon(t->loop, t->run, 0, "Reads",
 			  json_pack("{s:i, s:s, s:I, s:I}", "pid", thread, "node", node, "bytes", (json_int_t)r->bytes,
 				    "opens", (json_int_t)r->opens),
-			  ASK_SECONDS, told, NULL, &e);
+			  ASK_SECONDS, told, nullptr, &e);
 	r->bytes = r->opens = 0;
 }

@@ -29,7 +29,7 @@
 #define ERRNO_MOST 511 /* the kernel takes no answer with a higher one */
 
 struct remote_call {
-	remote_fn fn; /* NULL: free */
+	remote_fn fn; /* nullptr: free */
 	void *arg;
 	uint64_t asked_ns;
 	pid_t thread; /* that waits; 0: none */
@@ -313,7 +313,7 @@ static void pulse(void *arg)
 	struct remote *r = arg;
 	uint64_t now = clock_mono_ns(), pause = NSEC_PER_SEC;
 
-	r->pulse = NULL;
+	r->pulse = nullptr;
 	let_killed_go(r, now);
 	if (r->state == REMOTE_WAITING)
 		remote_open(r);
@@ -373,7 +373,7 @@ struct remote *remote_get(struct remotes *all, const char *node, uid_t uid, bool
 	}
 	r = calloc(1, sizeof(*r));
 	if (!r)
-		return NULL;
+		return nullptr;
 	*r = (struct remote){
 	    .next = all->list, .all = all, .uid = uid, .heard_ns = now, .removed_mark = removed_mark(all->run)};
 	(void)snprintf(r->node, sizeof(r->node), "%s", node);
@@ -412,13 +412,13 @@ static uint32_t call_new(struct remote *r, pid_t thread, remote_fn fn, void *arg
 	return i;
 }
 
-/* Where the next question goes, with the unhurried ones in it. NULL: out of memory. */
+/* Where the next question goes, with the unhurried ones in it. nullptr: out of memory. */
 static struct buf *queue(struct remote *r)
 {
 	struct buf *to = r->state == REMOTE_OPEN && !r->held.len && !others_write(r) ? link_out(r->link) : &r->held;
 
 	if (buf_append(to, buf_head(&r->unhurried), r->unhurried.len) < 0)
-		return NULL;
+		return nullptr;
 	buf_clear(&r->unhurried);
 	return to;
 }
@@ -427,7 +427,7 @@ static void soon(void *arg)
 {
 	struct remote *r = arg;
 
-	r->soon = NULL;
+	r->soon = nullptr;
 	if (!queue(r))
 		remote_lost(r, ENOMEM, "out of memory");
 }
@@ -437,7 +437,7 @@ void remote_mention(struct remote *r, struct wire_files_ask *m)
 	if (r->state == REMOTE_OPEN && !r->soon)
 		r->soon = loop_add_timer(r->all->loop, clock_mono_ns() + SOON_NS, soon, r);
 	if (!r->soon || wire_files_ask_encode(m, &r->unhurried) < 0)
-		(void)!remote_ask(r, m, NULL, NULL);
+		(void)!remote_ask(r, m, nullptr, nullptr);
 }
 
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg)
@@ -515,6 +515,6 @@ uint32_t remote_number(struct remote *r, void *file)
 
 void remote_number_free(struct remote *r, uint32_t number)
 {
-	r->files[number] = NULL;
+	r->files[number] = nullptr;
 	r->n_files--;
 }

@@ -71,9 +71,9 @@ struct remote {
 	struct recall *recall; /* nullptr until a remote command has used the link */
 };
 
-/* That user's link; a new one is begun when there is none. NULL: out of memory. */
+/* That user's link; a new one is begun when there is none. nullptr: out of memory. */
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid, bool needed);
-/* Asks; fn may be NULL, then nothing is answered. 0, or an errno: fn is not called. */
+/* Asks; fn may be nullptr, then nothing is answered. 0, or an errno: fn is not called. */
 int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
 /* The same for a thread that waits for the answer, and may be killed meanwhile. */
 int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;

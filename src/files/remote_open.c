@@ -35,7 +35,7 @@ static void dialled(void *arg, struct link *link, const struct err *e)
 {
 	struct remote *r = arg;
 
-	r->dial = NULL;
+	r->dial = nullptr;
 	if (link)
 		remote_opened(r, link);
 	else
@@ -79,7 +79,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 	uint8_t psk[LINK_PSK_MAX];
 	struct err why = {0};
 
-	r->ask = NULL;
+	r->ask = nullptr;
 	if (!address || !link) {
 		refused(r, e);
 		return;
@@ -89,7 +89,7 @@ static void told(void *arg, const json_t *reply, const struct err *e)
 	    .node = r->node,
 	    .address = address,
 	    .port = port,
-	    .link_id = strtoull(link, NULL, 16),
+	    .link_id = strtoull(link, nullptr, 16),
 	    .psk = {psk, unhex(json_string_value(json_object_get(reply, "key")), psk, sizeof(psk))},
 	    .deadline_ns = clock_mono_ns() + OPEN_SECONDS * NSEC_PER_SEC};
 
@@ -115,7 +115,7 @@ static void told_patience(void *arg, const json_t *reply, const struct err *e)
 	struct remote *r = arg;
 	uint64_t now = clock_mono_ns(), left = (uint64_t)json_integer_value(json_object_get(reply, "left"));
 
-	r->ask = NULL;
+	r->ask = nullptr;
 	if (!reply) {
 		refused(r, e);
 		return;

@@ -15,7 +15,7 @@ struct reopen {
 	struct tree *tree;
 	pid_t thread;
 	struct loop_watch *end;
-	struct file *held; /* or NULL */
+	struct file *held; /* or nullptr */
 	struct wire_file_entry entry; /* of that */
 };
 
@@ -53,7 +53,7 @@ static void has_not_come(void *arg)
 {
 	struct reopen *r = arg;
 
-	r->end = NULL;
+	r->end = nullptr;
 	forget(r);
 }
 
@@ -65,15 +65,15 @@ void reopen_end(fuse_req_t req)
 		forget(r);
 }
 
-/* Anew. NULL: the thread cannot be told from others, or there is no memory. */
+/* Anew. nullptr: the thread cannot be told from others, or there is no memory. */
 static struct reopen *expect(fuse_req_t req)
 {
 	struct tree *t = fuse_req_userdata(req);
-	struct reopen *r = fuse_req_ctx(req)->pid ? malloc(sizeof(*r)) : NULL;
+	struct reopen *r = fuse_req_ctx(req)->pid ? malloc(sizeof(*r)) : nullptr;
 
 	reopen_end(req);
 	if (!r)
-		return NULL;
+		return nullptr;
 	*r = (struct reopen){.next = t->reopens, .tree = t, .thread = fuse_req_ctx(req)->pid};
 	t->reopens = r;
 	r->end = loop_add_timer(t->loop, clock_mono_ns() + EXPECTED_NS, has_not_come, r);
@@ -90,7 +90,7 @@ static void held(void *arg, const struct wire_files_answer *a)
 	_cleanup_free_ struct holding *h = arg;
 	struct call *c = h->call;
 	struct wire_file_entry e;
-	struct reopen *r = tree_entry(a, &e) ? expect(c->req) : NULL;
+	struct reopen *r = tree_entry(a, &e) ? expect(c->req) : nullptr;
 
 	if (r) {
 		r->held = c->file;
@@ -110,10 +110,10 @@ static void held(void *arg, const struct wire_files_answer *a)
 void reopen_hold(struct call *c, const struct wire_file_entry *e, reopen_fn give)
 {
 	struct wire_files_ask m = {.what = FILES_OPEN, .flags = O_RDONLY};
-	struct holding *h = of_request(c->req) ? malloc(sizeof(*h)) : NULL;
+	struct holding *h = of_request(c->req) ? malloc(sizeof(*h)) : nullptr;
 	char path[PATH_MAX + 1];
 
-	c->file = h && inode_path(c->parent, c->name, path) == 0 ? file_new(c->remote) : NULL;
+	c->file = h && inode_path(c->parent, c->name, path) == 0 ? file_new(c->remote) : nullptr;
 	if (c->file) {
 		*h = (struct holding){.call = c, .give = give, .found = *e};
 		m.file = c->file->number;

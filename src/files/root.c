@@ -26,7 +26,7 @@ enum { LINK_HERE = 2, LINK_HOME, LINK_NODES, LINKS_HERE = 1 << 19, LINKS_END = 1
 
 struct inode *tree_inode(fuse_ino_t ino)
 {
-	return ino < LINKS_END ? NULL : (struct inode *)(uintptr_t)ino; // NOLINT(performance-no-int-to-ptr)
+	return ino < LINKS_END ? nullptr : (struct inode *)(uintptr_t)ino; // NOLINT(performance-no-int-to-ptr)
 }
 
 static void root_stat(fuse_ino_t ino, const struct inode *i, struct stat *ret)
@@ -59,7 +59,7 @@ static struct tree_node *node_named(const struct tree *t, const char *name)
 
 	for (i = 0; i < t->n_nodes && strcmp(t->nodes[i]->name, name) != 0; i++)
 		;
-	return i < t->n_nodes ? t->nodes[i] : NULL;
+	return i < t->n_nodes ? t->nodes[i] : nullptr;
 }
 
 /* A node that has gone keeps its inode, for the kernel may know it. */
@@ -77,8 +77,8 @@ static void add_node(struct tree *t, const char *name, bool self)
 	if (!n)
 		return;
 	(void)snprintf(n->name, sizeof(n->name), "%s", name);
-	n->top = self ? NULL : inode_top(&t->inodes, &t->mount, n->name, false);
-	n->verbatim_top = self ? NULL : inode_top(&t->inodes, &t->mount, n->name, true);
+	n->top = self ? nullptr : inode_top(&t->inodes, &t->mount, n->name, false);
+	n->verbatim_top = self ? nullptr : inode_top(&t->inodes, &t->mount, n->name, true);
 	n->link = LINK_NODES + t->n_nodes;
 	if (self || (n->top && n->verbatim_top)) {
 		t->nodes[t->n_nodes++] = n;
@@ -101,10 +101,10 @@ struct root_call {
 static void find_node(fuse_req_t req, const struct tree *t, const char *name)
 {
 	size_t dots = strspn(name, ".");
-	const struct tree_node *n = dots <= strlen(FILES_VERBATIM) ? node_named(t, name + dots) : NULL;
+	const struct tree_node *n = dots <= strlen(FILES_VERBATIM) ? node_named(t, name + dots) : nullptr;
 
 	if (n && (n->top || !dots))
-		reply_top(req, n->link, !dots ? NULL : dots == 1 ? n->top : n->verbatim_top);
+		reply_top(req, n->link, !dots ? nullptr : dots == 1 ? n->top : n->verbatim_top);
 	else
 		(void)fuse_reply_err(req, ENOENT);
 }
@@ -160,8 +160,8 @@ static void ask_nodes(fuse_req_t req, const char *name, const struct fuse_file_i
 		c->fi = *fi;
 	if (name)
 		(void)snprintf(c->name, sizeof(c->name), "%s", name);
-	if (!ask_daemon(t->loop, t->run, 0, "Nodes", NULL, ASK_SECONDS, nodes_told, c, &e))
-		nodes_told(c, NULL, &e);
+	if (!ask_daemon(t->loop, t->run, 0, "Nodes", nullptr, ASK_SECONDS, nodes_told, c, &e))
+		nodes_told(c, nullptr, &e);
 }
 
 void root_read(fuse_req_t req, size_t size, off_t off)
@@ -172,10 +172,10 @@ void root_read(fuse_req_t req, size_t size, off_t off)
 	size_t at = 0, n;
 
 	for (size_t i = (size_t)off; bytes && i < ARRAY_SIZE(own) + t->n_nodes; i++) {
-		const struct tree_node *node = i < ARRAY_SIZE(own) ? NULL : t->nodes[i - ARRAY_SIZE(own)];
+		const struct tree_node *node = i < ARRAY_SIZE(own) ? nullptr : t->nodes[i - ARRAY_SIZE(own)];
 		struct stat st;
 
-		root_stat(node ? node->link : i < 2 ? FUSE_ROOT_ID : LINK_HERE + i - 2, NULL, &st);
+		root_stat(node ? node->link : i < 2 ? FUSE_ROOT_ID : LINK_HERE + i - 2, nullptr, &st);
 		n = fuse_add_direntry(req, bytes + at, size - at, node ? node->name : own[i], &st, (off_t)i + 1);
 		if (n > size - at)
 			break;
@@ -198,8 +198,8 @@ static void here_told(void *arg, const json_t *reply, const struct err *e)
 void root_read_link(fuse_req_t req, fuse_ino_t ino)
 {
 	struct tree *t = fuse_req_userdata(req);
-	struct root_call *c = ino >= LINKS_HERE ? calloc(1, sizeof(*c)) : NULL;
-	const struct tree_node *n = ino >= LINK_NODES && ino < LINKS_HERE ? t->nodes[ino - LINK_NODES] : NULL;
+	struct root_call *c = ino >= LINKS_HERE ? calloc(1, sizeof(*c)) : nullptr;
+	const struct tree_node *n = ino >= LINK_NODES && ino < LINKS_HERE ? t->nodes[ino - LINK_NODES] : nullptr;
 	char tgid[16] = "", to[sizeof(n->name) + 1] = "/";
 	struct err e = {0};
 
@@ -216,21 +216,22 @@ void root_read_link(fuse_req_t req, fuse_ino_t ino)
 	*c = (struct root_call){.tree = t, .req = req};
 	(void)!proc_read_status(fuse_req_ctx(req)->pid, "Tgid", tgid, sizeof(tgid));
 	if (!ask_daemon(t->loop, t->run, fuse_req_ctx(req)->uid, "Where",
-			json_pack("{s:I}", "pid", (json_int_t)strtol(tgid, NULL, 10)), ASK_SECONDS, here_told, c, &e))
-		here_told(c, NULL, &e);
+			json_pack("{s:I}", "pid", (json_int_t)strtol(tgid, nullptr, 10)), ASK_SECONDS, here_told, c,
+			&e))
+		here_told(c, nullptr, &e);
 }
 
 void root_look_up(fuse_req_t req, const char *name)
 {
 	if (!strcmp(name, "here") || !strcmp(name, "home"))
-		reply_top(req, name[1] == 'e' ? LINK_HERE : LINK_HOME, NULL);
+		reply_top(req, name[1] == 'e' ? LINK_HERE : LINK_HOME, nullptr);
 	else
-		ask_nodes(req, name, NULL);
+		ask_nodes(req, name, nullptr);
 }
 
 void root_open(fuse_req_t req, const struct fuse_file_info *fi)
 {
-	ask_nodes(req, NULL, fi);
+	ask_nodes(req, nullptr, fi);
 }
 
 void root_attributes(fuse_req_t req, fuse_ino_t ino)

@@ -74,7 +74,7 @@ struct job {
 	const struct question *question;
 	struct wire_files_ask m; /* its texts and data are in `bytes` */
 	uint64_t turn, came_ns;
-	struct opened *f; /* NULL: it names no file, or one that is not known */
+	struct opened *f; /* nullptr: it names no file, or one that is not known */
 	bool opens;
 	int second; /* as in struct asked */
 
@@ -128,8 +128,8 @@ static void carry_out(void *arg)
 	struct wire_files_answer a = {.id = j->m.id};
 	struct asked q = {.m = &j->m,
 			  .a = &a,
-			  .f = j->f && !j->opens && j->f->fd >= 0 ? j->f : NULL,
-			  .opens = j->opens ? j->f : NULL,
+			  .f = j->f && !j->opens && j->f->fd >= 0 ? j->f : nullptr,
+			  .opens = j->opens ? j->f : nullptr,
 			  .second = j->second,
 			  .leased = j->leased,
 			  .behind = j->behind,
@@ -157,7 +157,7 @@ static void carry_out(void *arg)
 
 static void append(struct job **first, struct job **last, struct job *j)
 {
-	j->next = NULL;
+	j->next = nullptr;
 	*(*first ? &(*last)->next : first) = j;
 	*last = j;
 }
@@ -173,7 +173,7 @@ static void put_first(struct serve *s, struct job *j)
 /* False: it waits there. */
 static bool enter_lane(struct job *j)
 {
-	struct lane *l = j->f ? j->f->lane : NULL;
+	struct lane *l = j->f ? j->f->lane : nullptr;
 
 	if (!l || l->holder == j)
 		return true;
@@ -211,7 +211,7 @@ static int note_behind(const struct serve *s, struct job *j)
 	for (o = s->slow; o; o = o->next_slow)
 		n += holds_up(o, j);
 	j->n_behind = 0;
-	j->behind = n ? calloc(n, sizeof(*j->behind)) : NULL;
+	j->behind = n ? calloc(n, sizeof(*j->behind)) : nullptr;
 	for (o = s->slow; o && j->behind; o = o->next_slow)
 		if (holds_up(o, j))
 			j->behind[j->n_behind++] = o->f->lane->identity;
@@ -222,7 +222,7 @@ static void ask_again(void *arg)
 {
 	struct serve *s = arg;
 
-	s->again = NULL;
+	s->again = nullptr;
 	while (s->later) {
 		struct job *j = s->later;
 
@@ -378,7 +378,7 @@ static struct job *job_new(struct serve *s, const struct wire_files_ask *m)
 	uint8_t *at;
 
 	if (!j)
-		return NULL;
+		return nullptr;
 	*j = (struct job){
 	    .question = &known[m->what], .m = *m, .turn = ++s->asked, .came_ns = clock_mono_ns(), .second = -1};
 	at = j->bytes;

@@ -53,7 +53,7 @@ int serve_open(struct scratch *s, struct asked *q)
 	f->fd = fd;
 	f->appends = flags & O_APPEND;
 	q->f = f;
-	r = serving_add_entry(s, q, NULL);
+	r = serving_add_entry(s, q, nullptr);
 	if (r == 0 && !S_ISREG(e->mode))
 		r = -ENXIO;
 	if (r == 0 && q->m->flags & FILES_TO_EXECUTE)
@@ -217,7 +217,7 @@ static struct flock lock_of(const struct asked *q)
 /* The lock is held, whatever becomes of this. */
 static int granted(struct scratch *s, struct asked *q)
 {
-	(void)serving_add_entry(s, q, NULL);
+	(void)serving_add_entry(s, q, nullptr);
 	return 0;
 }
 

@@ -67,7 +67,7 @@ static void ticket_shown(void *arg, int fd, uint32_t events)
 	struct ticket t = {0};
 	const struct opened *f = sock_recv_fd(fd, &t, sizeof(t), &to) == sizeof(t)
 				     ? serving_file_at(arg, (uint32_t)t.file)
-				     : NULL;
+				     : nullptr;
 
 	if (f && f->secret[0] && !((f->secret[0] ^ t.secret[0]) | (f->secret[1] ^ t.secret[1])))
 		(void)!sock_send_fd(to, "f", 1, f->fd);

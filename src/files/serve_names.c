@@ -89,7 +89,7 @@ bool serving_is_behind(const struct asked *q)
 /* Of a path, or an open file. */
 static uint8_t is_plain(int fd, const char *path)
 {
-	return (path ? llistxattr(path, NULL, 0) : flistxattr(fd, NULL, 0)) == 0;
+	return (path ? llistxattr(path, nullptr, 0) : flistxattr(fd, nullptr, 0)) == 0;
 }
 
 static bool is_root(const char *path)
@@ -146,7 +146,7 @@ int serving_add_entry(struct scratch *s, struct asked *q, const char *path)
 		return r;
 	if (!q->f && S_ISLNK(s->entries[0].mode))
 		add_target(s, q, path);
-	s->entries[0].plain = is_plain(q->f ? q->f->fd : -1, q->f ? NULL : path);
+	s->entries[0].plain = is_plain(q->f ? q->f->fd : -1, q->f ? nullptr : path);
 	q->a->entries = (struct wire_list){.items = s->entries, .count = 1};
 	return 0;
 }

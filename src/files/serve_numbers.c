@@ -16,7 +16,7 @@ static int compare_lanes(const void *a, const void *b)
 
 struct opened *serving_file_at(const struct serve *s, uint32_t number)
 {
-	return number < s->cap ? s->files[number] : NULL;
+	return number < s->cap ? s->files[number] : nullptr;
 }
 
 static int make_room(struct serve *s, uint32_t number)
@@ -46,7 +46,7 @@ int serving_take_number(struct serve *s, uint32_t number, struct opened **ret)
 	if (!f) { /* else it could not be opened */
 		struct lane *lane = calloc(1, sizeof(*lane));
 
-		f = lane && make_room(s, number) == 0 ? malloc(sizeof(*f)) : NULL;
+		f = lane && make_room(s, number) == 0 ? malloc(sizeof(*f)) : nullptr;
 		if (!f) {
 			free(lane);
 			return -ENOMEM;
@@ -61,7 +61,7 @@ int serving_take_number(struct serve *s, uint32_t number, struct opened **ret)
 void serving_free_number(struct serve *s, uint32_t number)
 {
 	s->files[number]->closed = true;
-	s->files[number] = NULL;
+	s->files[number] = nullptr;
 }
 
 void serving_opened(struct serve *s, struct opened *f)

@@ -40,7 +40,7 @@ static bool add_device(uint64_t dev)
 
 static bool read_mounts(void)
 {
-	_cleanup_free_ char *line = NULL;
+	_cleanup_free_ char *line = nullptr;
 	struct statx state = {0};
 	unsigned major, minor;
 	size_t cap = 0;

@@ -84,7 +84,7 @@ struct scratch {
 struct asked {
 	const struct wire_files_ask *m;
 	struct wire_files_answer *a;
-	struct opened *f; /* the open file that was named; NULL: none */
+	struct opened *f; /* the open file that was named; nullptr: none */
 	struct opened *opens; /* the one that is to be opened */
 	int second; /* a duplicate of the other open file that it names; -1: none */
 	bool leased; /* f has a lease */
@@ -110,7 +110,7 @@ serve_fn serve_open, serve_close, serve_read, serve_write, serve_pause, serve_al
     serve_sync, serve_lock, serve_lock_test, serve_unlock, serve_lock_all;
 
 /* serve_numbers.c */
-struct opened *serving_file_at(const struct serve *s, uint32_t number); /* NULL: none has that number */
+struct opened *serving_file_at(const struct serve *s, uint32_t number); /* nullptr: none has that number */
 int serving_take_number(struct serve *s, uint32_t number, struct opened **ret); /* which the caller says is free */
 void serving_free_number(struct serve *s, uint32_t number);
 void serving_opened(struct serve *s, struct opened *f); /* it gets the lane of its inode */

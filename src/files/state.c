@@ -37,7 +37,7 @@ static const struct state_file *file_of(struct place p)
 {
 	const struct state_file *f = state_file_at(p.file);
 
-	return f && f->kind == p.kind ? f : NULL;
+	return f && f->kind == p.kind ? f : nullptr;
 }
 
 /* ---- errors ----------------------------------------------------------------------------------------------------- */
@@ -128,7 +128,7 @@ static const json_t *node_named(const json_t *reply, const char *name)
 	size_t i;
 
 	json_array_foreach(json_object_get(reply, "nodes"), i, n) if (!strcmp(word_in(n, "name"), name)) return n;
-	return NULL;
+	return nullptr;
 }
 
 /* ---- requests that wait for the daemon -------------------------------------------------------------------------- */
@@ -146,7 +146,7 @@ static void end_interrupted(void *arg)
 	struct text *t = arg;
 	fuse_req_t req = take_ptr(t->req);
 
-	t->interrupted = NULL;
+	t->interrupted = nullptr;
 	ask_forget(take_ptr(t->ask));
 	if (!t->written)
 		text_free(t); /* its file was not open yet */
@@ -169,9 +169,9 @@ static fuse_req_t waited(struct text *t)
 {
 	fuse_req_t req = take_ptr(t->req);
 
-	t->ask = NULL;
+	t->ask = nullptr;
 	loop_remove(take_ptr(t->interrupted));
-	fuse_req_interrupt_func(req, NULL, NULL);
+	fuse_req_interrupt_func(req, nullptr, nullptr);
 	return req;
 }
 
@@ -195,7 +195,7 @@ static struct text *text_new(fuse_req_t req, fuse_ino_t ino)
 	struct proc_stat ps = {0};
 
 	if (!t)
-		return NULL;
+		return nullptr;
 	*t = (struct text){.state = s, .place = place_of(ino), .uid = fuse_req_ctx(req)->uid};
 	buf_init(&t->content, 0);
 	if (t->place.kind == PROCESS && proc_read_stat((pid_t)t->place.which, &ps) == 0)
@@ -252,7 +252,7 @@ static void lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		t = text_new(req, parent);
 		error = !t || buf_append(&t->content, name, strlen(name) + 1) < 0
 			    ? ENOMEM
-			    : ask_for(t, req, "Nodes", NULL, ASK_SECONDS, looked_up);
+			    : ask_for(t, req, "Nodes", nullptr, ASK_SECONDS, looked_up);
 		if (!error)
 			return;
 		if (t)
@@ -289,14 +289,14 @@ static void read_link(fuse_req_t req, fuse_ino_t ino)
 		(void)fuse_reply_err(req, ENOENT);
 		return;
 	}
-	(void)snprintf(path, sizeof(path), "%s/%ld", tops[PROCESSES], strtol(tgid, NULL, 10));
+	(void)snprintf(path, sizeof(path), "%s/%ld", tops[PROCESSES], strtol(tgid, nullptr, 10));
 	(void)fuse_reply_readlink(req, path);
 }
 
 static void add_name(struct text *t, fuse_req_t req, const char *name, fuse_ino_t ino)
 {
 	struct stat st = {.st_ino = ino, .st_mode = is_dir(place_of(ino)) ? S_IFDIR : S_IFREG};
-	size_t n = fuse_add_direntry(req, NULL, 0, name, NULL, 0);
+	size_t n = fuse_add_direntry(req, nullptr, 0, name, nullptr, 0);
 	uint8_t *p = buf_reserve(&t->content, n);
 
 	if (place_of(ino).kind == SELF)
@@ -360,7 +360,7 @@ static void open_dir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	add_name(t, req, ".", ino);
 	add_name(t, req, "..", FUSE_ROOT_ID);
 	if (t->place.kind == NODES || t->place.kind == PROCESSES) {
-		error = ask_for(t, req, t->place.kind == NODES ? "Nodes" : "Processes", NULL, ASK_SECONDS, listed);
+		error = ask_for(t, req, t->place.kind == NODES ? "Nodes" : "Processes", nullptr, ASK_SECONDS, listed);
 		if (error) {
 			(void)fuse_reply_err(req, error);
 			text_free(t);
@@ -403,7 +403,7 @@ static void open_file(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	const struct state_file *f = file_of(place_of(ino));
 	bool reads = (fi->flags & O_ACCMODE) != O_WRONLY, writes = (fi->flags & O_ACCMODE) != O_RDONLY;
-	json_t *params = NULL;
+	json_t *params = nullptr;
 	struct text *t;
 	int error;
 
@@ -435,7 +435,8 @@ static void read_text(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, st
 	const struct text *t = (const struct text *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
 	size_t left = (uint64_t)off < t->content.len ? t->content.len - (size_t)off : 0;
 
-	(void)fuse_reply_buf(req, left ? (const char *)buf_head(&t->content) + off : NULL, left < size ? left : size);
+	(void)fuse_reply_buf(req, left ? (const char *)buf_head(&t->content) + off : nullptr,
+			     left < size ? left : size);
 }
 
 /* A fuse_dirent begins with its inode and the offset of the next one. */
@@ -458,7 +459,7 @@ static void read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, str
 	end = begin;
 	while (end < t->content.len && entry_end(t, end) - begin <= size)
 		end = entry_end(t, end);
-	(void)fuse_reply_buf(req, end > begin ? (const char *)buf_head(&t->content) + begin : NULL, end - begin);
+	(void)fuse_reply_buf(req, end > begin ? (const char *)buf_head(&t->content) + begin : nullptr, end - begin);
 }
 
 static void done(void *arg, const json_t *reply, const struct err *e)
@@ -480,7 +481,7 @@ static void write_text(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t
 	struct text *t = (struct text *)(uintptr_t)fi->fh; // NOLINT(performance-no-int-to-ptr)
 	const struct state_file *f = file_of(t->place);
 	char word[WORD_MAX];
-	json_t *params = NULL;
+	json_t *params = nullptr;
 	size_t n = size;
 	int error = EINVAL;
 
@@ -526,7 +527,7 @@ static const struct fuse_lowlevel_ops ops = {
 int state_open(struct state *s, struct loop *loop, const char *run, const char *dir, struct err *e)
 {
 	*s = (struct state){.loop = loop, .run = run};
-	return mount_open(&s->mount, loop, dir, NULL, &ops, s, e);
+	return mount_open(&s->mount, loop, dir, nullptr, &ops, s, e);
 }
 
 void state_close(struct state *s)

@@ -75,7 +75,7 @@ static struct state_refused *refused(struct state *s, uid_t uid, pid_t pid, uint
 		    clock_mono_ns() < r->until_ns)
 			return r;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void say_why(struct text *t, const json_t *o, const char *field)
@@ -108,11 +108,11 @@ static void say_lock(struct text *t, const json_t *o, const char *field)
 	say(t, "0");
 }
 
-/* What is written to `lock` and `goto`: the parameters of the method, NULL: that cannot be written there. */
+/* What is written to `lock` and `goto`: the parameters of the method, nullptr: that cannot be written there. */
 static json_t *want_lock(const struct text *t, const char *word)
 {
 	if (strcmp(word, "0") != 0 && strcmp(word, "1") != 0)
-		return NULL;
+		return nullptr;
 	return json_pack("{s:I, s:I, s:b}", "pid", (json_int_t)t->place.which, "start", (json_int_t)t->start, "pinned",
 			 *word == '1');
 }
@@ -135,12 +135,12 @@ static const struct state_file files[] = {
     {PROCESS, "why", 0444, "Why", true, WHY_SECONDS, say_why, "reasons"},
     {PROCESS, "calls", 0444, "Why", true, WHY_SECONDS, say_calls, "calls"},
     {PROCESS, "lock", 0644, "Processes", false, ASK_SECONDS, say_lock, "processes", "Pin", want_lock, ASK_SECONDS},
-    {PROCESS, "goto", 0200, NULL, false, 0, NULL, NULL, "Migrate", want_goto, MOVE_SECONDS},
+    {PROCESS, "goto", 0200, nullptr, false, 0, nullptr, nullptr, "Migrate", want_goto, MOVE_SECONDS},
 };
 
 const struct state_file *state_file_at(unsigned number)
 {
-	return number && number <= ARRAY_SIZE(files) ? &files[number - 1] : NULL;
+	return number && number <= ARRAY_SIZE(files) ? &files[number - 1] : nullptr;
 }
 
 void state_note_outcome(struct text *t, const struct err *e)

@@ -36,7 +36,7 @@ struct state_file {
 	enum kind kind;
 	const char *name;
 	mode_t mode;
-	const char *method; /* that is asked when it is opened for reading; NULL: it has nothing to read */
+	const char *method; /* that is asked when it is opened for reading; nullptr: it has nothing to read */
 	bool by_pid; /* else its reply has all nodes or processes */
 	unsigned seconds;
 	void (*say)(struct text *t, const json_t *reply, const char *field);
@@ -46,7 +46,7 @@ struct state_file {
 	unsigned order_seconds;
 };
 
-const struct state_file *state_file_at(unsigned number); /* from 1; NULL: there is none */
+const struct state_file *state_file_at(unsigned number); /* from 1; nullptr: there is none */
 const char *word_in(const json_t *o, const char *name); /* "": it has no such string */
 /* What was written has ended so. If that is a refused move, `why` tells this user of it. */
 void state_note_outcome(struct text *t, const struct err *e);

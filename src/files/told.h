@@ -15,7 +15,7 @@
 
 struct told;
 
-struct told *told_new(void); /* NULL: out of memory */
+struct told *told_new(void); /* nullptr: out of memory */
 void told_keep(struct told *t, pid_t thread, const struct inode *i, const struct wire_file_entry *e);
 /* False: it has to be asked for. What was kept before since_ns does not count. */
 bool told_take(struct told *t, pid_t thread, const struct inode *i, uint64_t since_ns, struct wire_file_entry *ret);

@@ -24,7 +24,7 @@
 struct tree_node {
 	char name[65];
 	fuse_ino_t link; /* its name in the root */
-	struct inode *top; /* NULL: this node itself */
+	struct inode *top; /* nullptr: this node itself */
 	struct inode *verbatim_top; /* FILES_VERBATIM */
 };
 
@@ -78,7 +78,7 @@ struct file {
 	bool may_lock_dir; /* dir_lock.h */
 	bool lock_is_lost; /* holders.h */
 	uint64_t *slot; /* by which the survivor of holders.h knows of its lock, or nullptr */
-	struct closes_bar *bar; /* or NULL */
+	struct closes_bar *bar; /* or nullptr */
 	bool awaited; /* its close: closes.h */
 	bool is_copy; /* it was opened by a kept answer (recall.h), and its node is not known to have it open */
 	bool unopened, opening; /* then its FILES_OPEN has not been sent; has not been answered */
@@ -109,7 +109,7 @@ struct call {
 };
 
 /* root.c */
-struct inode *tree_inode(fuse_ino_t ino); /* NULL: the root, or one of its links */
+struct inode *tree_inode(fuse_ino_t ino); /* nullptr: the root, or one of its links */
 void root_look_up(fuse_req_t req, const char *name);
 void root_attributes(fuse_req_t req, fuse_ino_t ino); /* also of a link there, and of the root of a node */
 void root_read_link(fuse_req_t req, fuse_ino_t ino);
@@ -117,7 +117,7 @@ void root_open(fuse_req_t req, const struct fuse_file_info *fi);
 void root_read(fuse_req_t req, size_t size, off_t off);
 
 /* call.c */
-/* For a request about a file of another node. NULL: it was answered with an error. */
+/* For a request about a file of another node. nullptr: it was answered with an error. */
 struct call *call_new(fuse_req_t req, fuse_ino_t ino) _must_check_;
 void call_free(struct call *c);
 void call_fail(struct call *c, int error); /* answers, and frees it; error may be -errno; 0: all is well */
@@ -129,7 +129,7 @@ int call_names(const struct call *c, const struct file *f, char path[static PATH
 
 /* names.c */
 void names_ops(struct fuse_lowlevel_ops *ops);
-/* Answers a lookup with i, whose count of lookups includes this one. NULL stands for a lack of memory. */
+/* Answers a lookup with i, whose count of lookups includes this one. nullptr stands for a lack of memory. */
 void names_give(struct call *c, struct inode *i, const struct wire_file_entry *e);
 
 /* attributes.c */
@@ -150,10 +150,10 @@ void tree_changed_name(struct tree *t);
 void data_ops(struct fuse_lowlevel_ops *ops);
 void data_sync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi);
 void data_wanted(void *arg, void *file, bool asked); /* for struct remotes */
-struct file *file_new(struct remote *r); /* NULL: out of memory */
+struct file *file_new(struct remote *r); /* nullptr: out of memory */
 struct file *file_of(const struct fuse_file_info *fi);
-struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi); /* NULL: answered */
-/* A call that opens a file, whose path is to be named still. NULL: answered. */
+struct call *file_call(fuse_req_t req, const struct fuse_file_info *fi); /* nullptr: answered */
+/* A call that opens a file, whose path is to be named still. nullptr: answered. */
 struct call *open_call(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi, struct wire_files_ask *m);
 void ask_open(struct call *c, struct wire_files_ask *m, int error, remote_fn fn); /* with an errno it fails instead */
 /* Is the name another thing's by now than the kernel believes? By ESTALE it looks for it once more. */

@@ -41,9 +41,9 @@ static struct wal_claim *claim_new(struct wal_claim **list, int fd, const struct
 
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	own = open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-	c = own < 0 || fcntl(own, F_OFD_SETLK, &all) < 0 ? NULL : malloc(sizeof(*c));
+	c = own < 0 || fcntl(own, F_OFD_SETLK, &all) < 0 ? nullptr : malloc(sizeof(*c));
 	if (!c)
-		return NULL;
+		return nullptr;
 	*c = (struct wal_claim){.next = *list, .dev = st->st_dev, .ino = st->st_ino, .fd = take_fd(&own), .users = 1};
 	*list = c;
 	return c;
@@ -55,7 +55,7 @@ struct wal_claim *wal_claim(int fd)
 	struct stat st;
 
 	if (fstat(fd, &st) < 0)
-		return NULL;
+		return nullptr;
 	(void)pthread_mutex_lock(&lock);
 	for (c = claims; c && (c->dev != st.st_dev || c->ino != st.st_ino); c = c->next)
 		;

@@ -27,8 +27,8 @@ static inline bool wal_name_ends(const char *name, const char *end)
 struct wal_claim;
 
 bool wal_is_index(const char *path); /* by its name, and a log beside it */
-/* Claims the file that is open as fd, or shares the claim on it. NULL: others use it. */
+/* Claims the file that is open as fd, or shares the claim on it. nullptr: others use it. */
 struct wal_claim *wal_claim(int fd);
-void wal_release(struct wal_claim *c); /* NULL is legal */
+void wal_release(struct wal_claim *c); /* nullptr is legal */
 
 #endif

@@ -46,10 +46,10 @@ static int own_clock(struct agent *a)
 	int r;
 
 	if (a->family->shares || !a->clock->page || !a->b.copy.stub) {
-		a->clock->page = NULL;
+		a->clock->page = nullptr;
 		return 0;
 	}
-	page = mmap(NULL, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, (off_t)at);
+	page = mmap(nullptr, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, (off_t)at);
 	if (page == MAP_FAILED)
 		return -errno;
 	memcpy(page, a->clock->page, sizeof(*page));
@@ -73,13 +73,13 @@ static int forget_maker(struct agent *a)
 	orders_forget(a);
 	stats_forget_maker(a);
 	loop_free(a->loop);
-	a->loop = NULL;
+	a->loop = nullptr;
 	while (a->threads_n) {
 		struct guest_thread *g = a->threads[a->threads_n - 1];
 
 		if (g->lifeline_watch)
 			(void)close(g->lifeline);
-		g->lifeline_watch = NULL; /* The watch was freed with the loop. */
+		g->lifeline_watch = nullptr; /* The watch was freed with the loop. */
 		thread_remove(g);
 	}
 	if (!a->family->shares) {

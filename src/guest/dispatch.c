@@ -307,7 +307,7 @@ static int serve_timed(struct guest_thread *g, const struct seccomp_notif *req)
 static int serve_by_class(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const struct handler *h = &handlers[call_is(req)];
-	const struct sysc_memory mem = {agent_read_argument, NULL, g->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_read_argument, nullptr, g->a, agent_mem_writable};
 
 	buf_clear(&g->a->segments);
 	switch (place_call(g->a, (unsigned)req->data.nr, call_args(req), &mem)) {
@@ -582,7 +582,7 @@ static void take_held(struct guest_thread *g)
 /* Returns the thread that has waited longest for its turn, or null. The kernel numbers calls in their order. */
 static struct guest_thread *whose_turn(const struct agent *a)
 {
-	struct guest_thread *first = NULL;
+	struct guest_thread *first = nullptr;
 
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];

@@ -198,7 +198,7 @@ static void warm(void)
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
-	    {"run", required_argument, NULL, 'r'}, {"mig", required_argument, NULL, 'm'}, {0}};
+	    {"run", required_argument, nullptr, 'r'}, {"mig", required_argument, nullptr, 'm'}, {0}};
 	static struct agent a = {
 	    .memfd = -1, .uffd = -1, .notify = -1, .pagemap = -1, .maps_fd = -1, .last_pid = -1, .run_dir = RUN_DIR};
 	int opt;
@@ -206,11 +206,11 @@ int main(int argc, char **argv)
 	zygote_begin(&argc, &argv, warm);
 	launcher = getppid();
 	log_open("godwit-agent", LOG_INFO_);
-	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, "", options, nullptr)) != -1) {
 		if (opt == 'r') {
 			a.run_dir = optarg;
 		} else if (opt == 'm') {
-			a.mig = strtoull(optarg, NULL, 10);
+			a.mig = strtoull(optarg, nullptr, 10);
 		} else {
 			(void)fprintf(stderr, "usage: godwit-agent --run DIR --mig N (started by godwit-launcher)\n");
 			return 2;

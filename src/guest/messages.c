@@ -205,7 +205,7 @@ static const struct message *admit_message(struct agent *a, const struct wire_he
 			agent_end(a, 1, "out of memory");
 		return m;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void check_handled(struct agent *a, const struct wire_header *h, int r)
@@ -255,7 +255,7 @@ void agent_read(struct agent *a)
 
 void agent_read_later(struct agent *a)
 {
-	_cleanup_free_ uint8_t *body = NULL;
+	_cleanup_free_ uint8_t *body = nullptr;
 	struct wire_header h;
 
 	assert(a->later.len >= sizeof(h));

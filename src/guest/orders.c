@@ -188,7 +188,7 @@ void orders_check_signals(struct agent *a)
 
 	if (a->state != AGENT_RUNNING || proc_read_status(main_tracee(a)->pid, "ShdPnd", text, sizeof(text)) < 0)
 		return;
-	fresh = (unsigned)strtoull(text, NULL, 16) & ORDERS_SIGNALS & ~a->orders->signals;
+	fresh = (unsigned)strtoull(text, nullptr, 16) & ORDERS_SIGNALS & ~a->orders->signals;
 	a->orders->signals |= fresh;
 	if (fresh || a->orders->early)
 		orders_signalled(a, fresh ? __builtin_ctz(fresh) + 1 : a->orders->early);
@@ -292,7 +292,7 @@ void orders_connect(void *arg)
 	int fd;
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", a->run_dir);
-	fd = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
+	fd = sock_connect_unix(path, SOCK_SEQPACKET, nullptr);
 	if (fd < 0 || open_connection(a, fd, a->family->born && !a->link) < 0)
 		reconnect(a, RECONNECT_NS);
 	status_report(a);

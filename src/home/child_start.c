@@ -84,7 +84,7 @@ static int link_up(struct shepherd *s, struct err *e)
 
 	while ((r = shepherd_open_link(s, &order, &s->link, e)) < 0 && clock_mono_ns() < deadline) {
 		e->code = 0;
-		(void)poll(NULL, 0, AGAIN_MS);
+		(void)poll(nullptr, 0, AGAIN_MS);
 	}
 	return r;
 }
@@ -149,7 +149,7 @@ static void forget_parent(struct shepherd *s, bool stale)
 	while (s->children)
 		fork_forget(s, &s->children);
 	link_forget(take_ptr(s->link));
-	s->link_watch = NULL;
+	s->link_watch = nullptr;
 	s->stop_pending = false;
 	absent_end();
 	mappings_forget(s);
@@ -157,8 +157,8 @@ static void forget_parent(struct shepherd *s, bool stale)
 	orders_forget(s);
 	heartbeat_forget(s);
 	loop_free(s->loop);
-	s->loop = NULL;
-	s->precopy->late = NULL;
+	s->loop = nullptr;
+	s->precopy->late = nullptr;
 	memset(s->counts, 0, sizeof(s->counts));
 	signals_forget_actions(s); /* The child may have been made with CLONE_CLEAR_SIGHAND. */
 	*s->retry = (struct retry){0};
@@ -171,7 +171,7 @@ static void forget_parent(struct shepherd *s, bool stale)
 	late_errors_forget(s);
 	cache_forget(s);
 	unmapped_forget_maker(s);
-	s->postcopy->dropped.pause = NULL;
+	s->postcopy->dropped.pause = nullptr;
 	s->postcopy->dropped.at = s->postcopy->dropped.ns = 0;
 	s->postcopy->drop |= stale || s->precopy->kept;
 	precopy_forget(s);
@@ -193,7 +193,7 @@ static int adopt_child(struct shepherd *s, const struct child_start *at)
 	if (r < 0)
 		return r;
 	for (size_t i = 0; i < s->threads_n; i++) /* The timers belonged to the old loop. */
-		s->threads[i]->signal_timer = NULL;
+		s->threads[i]->signal_timer = nullptr;
 	threads_clear(s);
 	d = threads_add(s, t->pid);
 	if (!d)

@@ -74,7 +74,7 @@ static void reap(struct tracee *t, uint64_t deadline)
 /* A thread that was just being created is traced, but not in s->threads. */
 static void reap_new_threads(const struct shepherd *s, uint64_t deadline)
 {
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	ssize_t n = thread_list(s->pid, &tids);
 
 	for (ssize_t i = 1; i < n; i++) {

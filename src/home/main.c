@@ -74,7 +74,7 @@
  * all. */
 static int join_groups_of(pid_t pid)
 {
-	_cleanup_free_ gid_t *groups = NULL;
+	_cleanup_free_ gid_t *groups = nullptr;
 	ssize_t n = proc_read_groups(pid, &groups);
 	int r = (int)n;
 
@@ -84,7 +84,7 @@ static int join_groups_of(pid_t pid)
 		r = -errno;
 	log_info("process %d: its shepherd cannot join its groups, so each question about a name is a trip: %s", pid,
 		 strerror(-r));
-	return setgroups(0, NULL);
+	return setgroups(0, nullptr);
 }
 
 /* Takes the process's user, and keeps the right to trace it in any state (set-uid programs, dumpable off). */
@@ -197,7 +197,7 @@ static void warm(void)
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
-	    {"run", required_argument, NULL, 'r'}, {"pid", required_argument, NULL, 'p'}, {0}};
+	    {"run", required_argument, nullptr, 'r'}, {"pid", required_argument, nullptr, 'p'}, {0}};
 	static struct shepherd s = {.run_dir = RUN_DIR, .directory = DIRECT_TEMPORARY_DIR};
 	struct proc_stat st;
 	struct err e = {0};
@@ -207,11 +207,11 @@ int main(int argc, char **argv)
 		keeper_main();
 	zygote_begin(&argc, &argv, warm);
 	log_open("godwit-shepherd", LOG_INFO_);
-	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, "", options, nullptr)) != -1) {
 		if (opt == 'r') {
 			s.run_dir = optarg;
 		} else if (opt == 'p') {
-			s.pid = (pid_t)strtol(optarg, NULL, 10);
+			s.pid = (pid_t)strtol(optarg, nullptr, 10);
 		} else {
 			(void)fprintf(stderr,
 				      "usage: godwit-shepherd --run DIR --pid N (started by godwit-launcher)\n");
@@ -234,7 +234,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	prompt_keep_session();
-	prompt_raise(0, NULL);
+	prompt_raise(0, nullptr);
 	/* helper.sock and gate.sock are closed to users, so the shepherd connects before it drops its privileges. */
 	shepherd_connect_helper(&s);
 	lease_gate_connect(s.run_dir);

@@ -56,7 +56,7 @@ static void disconnect(struct orders *o)
 
 void orders_forget(struct shepherd *s)
 {
-	s->orders->watch = NULL; /* The epoll instance is shared with the parent's shepherd. */
+	s->orders->watch = nullptr; /* The epoll instance is shared with the parent's shepherd. */
 	disconnect(s->orders);
 	stats_forget(s);
 }
@@ -370,7 +370,7 @@ void shepherd_connect_helper(void *arg)
 	char path[200];
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", s->run_dir);
-	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, NULL);
+	s->orders->helper = sock_connect_unix(path, SOCK_SEQPACKET, nullptr);
 	if (s->orders->helper >= 0 && outlives_daemon(s))
 		prove_rights(s->orders->helper);
 	if (s->orders->helper >= 0 && shepherd_greet(s, s->orders->helper, 0) < 0)

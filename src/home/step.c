@@ -98,18 +98,18 @@ enum shepherd_next shepherd_next(const struct shepherd *s)
 	return STEP_NOTHING;
 }
 
-/* Returns a deputy that has stopped, or NULL. Threads take turns, as the first ones may stop again and again. */
+/* Returns a deputy that has stopped, or nullptr. Threads take turns, as the first ones may stop again and again. */
 static struct deputy *poll_threads(const struct shepherd *s)
 {
 	if (!tracee_any_news())
-		return NULL;
+		return nullptr;
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[poll_turn++ % s->threads_n];
 
 		if (tracee_poll(&d->t) > 0)
 			return d;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void come_home(struct shepherd *s, unsigned reason)
@@ -161,7 +161,7 @@ void shepherd_step(void *arg)
 			break;
 		case STEP_STOP:
 			d = s->stopped;
-			s->stopped = NULL;
+			s->stopped = nullptr;
 			deputy_handle_stop(d);
 			break;
 		case STEP_MAIL:

@@ -43,5 +43,5 @@ long http_body_length(const struct http_request *r)
 	if (http_field(r, "Transfer-Encoding", text, sizeof(text)) ||
 	    http_field(r, "Content-Length", text, sizeof(text)) != 1)
 		return -ENODATA;
-	return *text && !text[strspn(text, "0123456789")] ? strtol(text, NULL, 10) : -EBADMSG;
+	return *text && !text[strspn(text, "0123456789")] ? strtol(text, nullptr, 10) : -EBADMSG;
 }

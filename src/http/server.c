@@ -51,7 +51,7 @@ bool http_send(int fd, const char *p, size_t n)
 static ssize_t read_until(int fd, char *buf, size_t *len, size_t cap, size_t n, uint64_t deadline)
 {
 	for (;;) {
-		const char *end = n ? NULL : memmem(buf, *len, "\r\n\r\n", 4);
+		const char *end = n ? nullptr : memmem(buf, *len, "\r\n\r\n", 4);
 		ssize_t k;
 
 		if (end)
@@ -89,7 +89,7 @@ const char *http_read_body(struct http_client *c, size_t n)
 {
 	if (n > HTTP_BODY_MAX ||
 	    read_until(c->fd, c->bytes, &c->len, sizeof(c->bytes) - 1, c->head_len + n, c->deadline_ns) < 0)
-		return NULL;
+		return nullptr;
 	return c->bytes + c->head_len;
 }
 
@@ -124,7 +124,7 @@ static void finish(int fd)
 
 static void reap(struct child *c, int options)
 {
-	if (!c->pid || waitpid(c->pid, NULL, options) == 0)
+	if (!c->pid || waitpid(c->pid, nullptr, options) == 0)
 		return;
 	(void)close(c->fd);
 	c->pid = 0;
@@ -150,7 +150,7 @@ static int make_room(struct server *s)
 
 static int take_connection(struct server *s)
 {
-	_cleanup_close_ int fd = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int fd = accept4(s->listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	int place = fd < 0 ? -1 : make_room(s);
 	pid_t self = getpid(), pid;
 
@@ -172,7 +172,7 @@ int http_serve(int listener, int until, void (*serve)(void *arg, struct http_cli
 	bool has_children = false;
 	int r = 0;
 
-	s.welcome = mmap(NULL, CHILDREN_MAX * sizeof(*s.welcome), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+	s.welcome = mmap(nullptr, CHILDREN_MAX * sizeof(*s.welcome), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
 			 -1, 0);
 	if (s.welcome == MAP_FAILED)
 		return -ENOMEM;

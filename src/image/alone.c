@@ -92,10 +92,10 @@ static bool is_of(const struct image_maps *m, uint64_t dev, uint64_t ino)
 /* 1; 0: it has not; -ESRCH: the thread has ended, and has no mappings any more; other errors: it cannot be known. */
 static int thread_has_some(pid_t pid, pid_t tid, const struct image_maps *of)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	int r;
 
-	r = file_read_all(proc_path(pid, "task/%d/maps", tid), TEXT_MAX, &text, NULL);
+	r = file_read_all(proc_path(pid, "task/%d/maps", tid), TEXT_MAX, &text, nullptr);
 	if (r < 0 || !*text)
 		return r < 0 && r != -ENOENT ? r : -ESRCH;
 	for (const char *line = text; line && *line; line = strchr(line, '\n')) {
@@ -117,7 +117,7 @@ static int thread_has_some(pid_t pid, pid_t tid, const struct image_maps *of)
 /* A process keeps its memory until its last thread has ended, which need not be the main one. */
 static int has_some(pid_t pid, const struct image_maps *of)
 {
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	int r = thread_has_some(pid, pid, of);
 	ssize_t n = r == -ESRCH ? thread_list(pid, &tids) : 0;
 
@@ -130,7 +130,7 @@ static int has_some(pid_t pid, const struct image_maps *of)
 
 bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	struct proc_stat own, st;
 	const struct dirent *d;
 	bool some = false, alone = true;
@@ -146,7 +146,7 @@ bool alone_with_memory(pid_t pid, const struct image_maps *m, pid_t *ret_other)
 	if (!dir)
 		return false;
 	while ((d = readdir(dir))) {
-		pid_t other = (pid_t)strtol(d->d_name, NULL, 10);
+		pid_t other = (pid_t)strtol(d->d_name, nullptr, 10);
 		int has;
 
 		/* Two processes have such memory in common by fork(), and until one of them executes a program. */

@@ -69,7 +69,7 @@ static bool has_stub(struct builder *b)
 		return true;
 	if (!b->stub || b->batch_n <= FEW)
 		return false;
-	if (batch_inject(b, NULL, "", &at, SYS_mmap, b->stub, BATCH_STUB_SIZE, PROT_READ | PROT_WRITE | PROT_EXEC,
+	if (batch_inject(b, nullptr, "", &at, SYS_mmap, b->stub, BATCH_STUB_SIZE, PROT_READ | PROT_WRITE | PROT_EXEC,
 			 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, ~0ULL, 0) < 0) {
 		b->stub = 0;
 		return false;
@@ -77,7 +77,7 @@ static bool has_stub(struct builder *b)
 	b->stub_size = BATCH_STUB_SIZE;
 	if (batch_install(b->t, b->stub) == 0)
 		return true;
-	(void)!batch_leave(b, NULL);
+	(void)!batch_leave(b, nullptr);
 	return false;
 }
 
@@ -86,7 +86,7 @@ int batch_leave(struct builder *b, struct err *e)
 	uint64_t size = b->stub_size, stub = b->stub;
 
 	b->stub = b->stub_size = 0;
-	return size ? batch_inject(b, e, "unmapping the stub", NULL, SYS_munmap, stub, size, 0, 0, 0, 0) : 0;
+	return size ? batch_inject(b, e, "unmapping the stub", nullptr, SYS_munmap, stub, size, 0, 0, 0, 0) : 0;
 }
 
 /* In the place of the last call's number stands its result, which is another one: no call that is made here returns
@@ -99,7 +99,7 @@ static void look_whether_done(void *arg)
 	if (tracee_read(b->t, b->stub + STUB_TABLE + (b->batch_n - 1) * sizeof(*b->batch), &now, sizeof(now)) < 0 ||
 	    now == last)
 		return;
-	b->t->meanwhile = NULL;
+	b->t->meanwhile = nullptr;
 	(void)!tracee_interrupt(b->t);
 }
 
@@ -109,7 +109,7 @@ static int wait_for_end(struct builder *b)
 	struct tracee *t = b->t;
 	int r;
 
-	t->meanwhile = b->fresh ? NULL : look_whether_done;
+	t->meanwhile = b->fresh ? nullptr : look_whether_done;
 	t->meanwhile_arg = b;
 	do {
 		r = tracee_resume(t, TRACEE_CONT, 0);
@@ -119,7 +119,7 @@ static int wait_for_end(struct builder *b)
 		if (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP) && !b->fresh && !t->meanwhile)
 			return 0;
 	} while (r == 0 && (t->stop == TRACEE_EVENT || t->stop == TRACEE_GROUP || tracee_takes_stop(t)));
-	t->meanwhile = NULL;
+	t->meanwhile = nullptr;
 	if (r < 0)
 		return r;
 	if (t->stop != TRACEE_SIGNAL || t->sig != SIGILL || !b->fresh)
@@ -162,7 +162,7 @@ static uint64_t read_setting(const char *path)
 {
 	char text[24];
 
-	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, nullptr, 10) : 0;
 }
 
 uint64_t batch_find_place(const struct builder *b)

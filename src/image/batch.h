@@ -12,7 +12,7 @@
 #define BATCH_STUB_SIZE 0x20000ULL /* bytes of the stub */
 #define BATCH_HINT "advising the kernel" /* what calls are that may fail */
 
-/* Makes one call at once. *ret (or NULL): its result. -errno with e when it is an error, too. */
+/* Makes one call at once. *ret (or nullptr): its result. -errno with e when it is an error, too. */
 int batch_inject(struct builder *b, struct err *e, const char *what, int64_t *ret, unsigned nr, uint64_t a0,
 		 uint64_t a1, uint64_t a2, uint64_t a3, uint64_t a4, uint64_t a5) _must_check_;
 /* For the stub: the lowest that is free both now and in the image, and that the kernel allows. 0: there is none. */

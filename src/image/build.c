@@ -94,7 +94,7 @@ int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd,
 	maps_init(&b->target);
 	maps_init(&b->guards);
 	maps_init(&b->ahead);
-	r = maps_read(&b->current, t->pid, false, NULL);
+	r = maps_read(&b->current, t->pid, false, nullptr);
 	if (r < 0)
 		return r;
 	if (!b->current.vdso_start)
@@ -148,9 +148,9 @@ void builder_release(struct builder *b)
 	free(b->vdso);
 	free(b->batch);
 	free(b->batch_what);
-	b->vdso = NULL;
-	b->batch = NULL;
-	b->batch_what = NULL;
+	b->vdso = nullptr;
+	b->batch = nullptr;
+	b->batch_what = nullptr;
 }
 
 static int copy_once(const struct builder *b, uint64_t addr, const uint8_t *data, size_t n)
@@ -182,7 +182,7 @@ static int copy_missing(struct builder *b, uint64_t addr, const uint8_t *data, s
 /* What the guest has written into a mapping of a file that is shared at home cannot be put there. */
 static bool shared_here(const struct builder *b, const struct image_vma *v, uint64_t addr)
 {
-	const struct image_vma *c = b->fresh || !v->file ? NULL : maps_find(&b->current, addr);
+	const struct image_vma *c = b->fresh || !v->file ? nullptr : maps_find(&b->current, addr);
 
 	return c && c->file && (c->flags & VMA_SHARED);
 }
@@ -219,7 +219,7 @@ static uint64_t end_of_file(const struct builder *b, uint64_t addr)
 	struct statx x;
 
 	maps_init(&now);
-	v = maps_read(&now, b->t->pid, false, NULL) == 0 ? maps_find(&now, addr) : NULL;
+	v = maps_read(&now, b->t->pid, false, nullptr) == 0 ? maps_find(&now, addr) : nullptr;
 	if (v)
 		maps_link(link, b->t->pid, v);
 	if (v && statx(AT_FDCWD, link, AT_STATX_DONT_SYNC, STATX_SIZE, &x) == 0)
@@ -387,7 +387,7 @@ static bool too_many(size_t n)
 	char text[32];
 
 	return n > 2 * MAPPINGS_ALWAYS && file_read_small("/proc/sys/vm/max_map_count", text, sizeof(text)) > 0 &&
-	       n / 2 > strtoul(text, NULL, 10);
+	       n / 2 > strtoul(text, nullptr, 10);
 }
 
 static int take_vmas(struct builder *b, const uint8_t *body, size_t n, struct err *e)
@@ -428,7 +428,7 @@ static int take_thread(struct builder *b, const uint8_t *body, size_t n, struct 
 		r = image_threads_add(&b->threads, t);
 	if (r < 0)
 		return err_set(e, r, "a thread of the image cannot be taken: %s", strerror(-r));
-	t = NULL;
+	t = nullptr;
 	return 0;
 }
 
@@ -626,7 +626,7 @@ int builder_drop_stub(struct builder *b)
 	int r;
 
 	if (!b->fresh)
-		return batch_leave(b, NULL);
+		return batch_leave(b, nullptr);
 	r = tracee_syscall(b->t, &v, SYS_munmap, b->stub, b->stub_size, 0, 0, 0, 0);
 
 	b->t->syscall_ip = 0;

@@ -86,7 +86,7 @@ struct builder {
 	bool near_data_limit;
 	/* deputy only */
 	const struct image_maps *room; /* where it has memory that was sent ahead (pre-copy), or that the process has
-					  left; NULL: nowhere */
+					  left; nullptr: nowhere */
 	bool holds; /* the latter: some of that is nowhere else */
 	uint64_t rejoined; /* bytes that rejoin.c has copied */
 	bool ruined; /* an error has cost some of those pages */

@@ -24,7 +24,7 @@ int capture_thread(struct tracee *t, struct image_thread *ret, struct err *e)
 {
 	const struct cpu_rseq had = ret->rseq;
 	size_t len = 0;
-	void *robust = NULL;
+	void *robust = nullptr;
 	ssize_t n;
 	int r = tracee_get_regs(t, &ret->regs);
 
@@ -146,7 +146,7 @@ int capture_announce(struct capture *c, struct link *link, struct err *e)
 	r = find_guards(c, &guards, e);
 	if (r == 0)
 		r = announce(c, link, e);
-	c->guards = NULL;
+	c->guards = nullptr;
 	maps_release(&guards);
 	return r;
 }
@@ -207,7 +207,7 @@ static int send_file(struct sender *s, const struct image_vma *v)
 static int send_image(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,
 		      struct err *e)
 {
-	_cleanup_free_ uint8_t *own = c->batch ? NULL : new_batch();
+	_cleanup_free_ uint8_t *own = c->batch ? nullptr : new_batch();
 	_cleanup_free_ bool *left = calloc(c->maps->n, sizeof(*left));
 	struct sender s = {.c = c, .link = link, .e = e, .batch = c->batch ? c->batch : own};
 	struct wire_image_end end;
@@ -275,7 +275,7 @@ int capture_send(struct capture *c, struct image_head *h, const struct image_thr
 	r = find_guards(c, &guards, e);
 	if (r == 0)
 		r = send_image(c, h, threads, link, e);
-	c->guards = NULL;
+	c->guards = nullptr;
 	maps_release(&guards);
 	return r;
 }

@@ -34,15 +34,15 @@ struct capture {
 	bool guarded; /* there were some */
 	int pagemap_fd;
 	bool track; /* file ranges are write-protect tracked: send only what was written */
-	const struct missing *brought; /* on a host where they are not: their pages of the image; else NULL */
+	const struct missing *brought; /* on a host where they are not: their pages of the image; else nullptr */
 	bool send_vdso; /* the source has the true vdso */
 	bool postcopy; /* big anonymous memory is only named, and follows when the guest runs */
 	bool left; /* there was some */
-	const uint32_t *twins; /* files that the target may have itself, up to a 0; NULL: none */
-	const struct capture_ahead *ahead; /* what the target has; NULL: nothing */
+	const uint32_t *twins; /* files that the target may have itself, up to a 0; nullptr: none */
+	const struct capture_ahead *ahead; /* what the target has; nullptr: nothing */
 	const struct missing *held; /* the target still has all that the source came with, and the source never got
-				       this; NULL: it has nothing */
-	uint8_t *batch; /* CAPTURE_BATCH bytes that have been written before, so that they are there; NULL: had when
+				       this; nullptr: it has nothing */
+	uint8_t *batch; /* CAPTURE_BATCH bytes that have been written before, so that they are there; nullptr: had when
 			   needed */
 	uint64_t patience_ns; /* for a receiver that takes nothing; 0: 30 s, where the source can go on without it */
 	uint64_t pages, bytes; /* counted */

@@ -27,7 +27,8 @@ size_t cpu_layout_size(const struct cpu_layout *l);
 bool cpu_layout_valid(const struct cpu_layout *l);
 /* Gives a stopped task the state that was read on a CPU of layout `from`. */
 int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from) _must_check_;
-/* What a thread with this state has turned on that cannot travel, as the end of a sentence: "it uses ..."; or NULL. */
+/* What a thread with this state has turned on that cannot travel, as the end of a sentence: "it uses ..."; or nullptr.
+ */
 const char *cpu_xstate_confines(const uint8_t *state, size_t n);
 
 /* The restartable sequence that the task has registered (ptr 0: none), and the regs moved to its abort address when

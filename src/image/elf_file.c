@@ -19,7 +19,7 @@ static bool read_head(const struct elf_file *f, Elf64_Ehdr *ret)
 
 bool elf_has_section(const struct elf_file *f, const char *name)
 {
-	_cleanup_free_ char *names = NULL;
+	_cleanup_free_ char *names = nullptr;
 	Elf64_Ehdr head;
 	Elf64_Shdr table;
 

@@ -23,7 +23,7 @@ bool ending_thread(pid_t tid)
 
 bool ending_process(pid_t pid)
 {
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	ssize_t n = thread_list(pid, &tids);
 
 	/* The main thread last: one that executes a program takes its id. */

@@ -23,7 +23,7 @@ static bool always_allowed; /* also to one who is no tracer */
 void force_probe(void)
 {
 	_cleanup_close_ int fd = open("/proc/self/mem", O_RDONLY | O_CLOEXEC);
-	void *page = mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	void *page = mmap(nullptr, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	char byte;
 
 	always_allowed = pread(fd, &byte, 1, (off_t)(uintptr_t)page) == 1;

@@ -29,7 +29,7 @@ bool guards_known(void)
 	void *page;
 
 	if (known == UNKNOWN) {
-		page = mmap(NULL, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		page = mmap(nullptr, IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 		if (page == MAP_FAILED)
 			return true; /* whoever needs them is told by the call that makes them */
 		known = madvise(page, IMAGE_PAGE, INSTALL) == 0 ? YES : NO;
@@ -53,7 +53,7 @@ static int nothing(void *ctx, uint64_t addr, uint64_t pages)
 
 bool guards_hidden(int pagemap_fd)
 {
-	return guards_known() && pages_guards(pagemap_fd, 0, IMAGE_PAGE, nothing, NULL) == -EOPNOTSUPP;
+	return guards_known() && pages_guards(pagemap_fd, 0, IMAGE_PAGE, nothing, nullptr) == -EOPNOTSUPP;
 }
 
 static int note(void *ctx, uint64_t addr, uint64_t pages)
@@ -110,7 +110,7 @@ int guards_find(struct image_maps *ret, int pagemap_fd, pid_t pid, const struct 
 bool guards_part(const struct image_maps *guards, uint64_t at, uint64_t end, uint64_t *ret_end)
 {
 	size_t i = maps_above(guards->v, guards->n, sizeof(*guards->v), at);
-	const struct image_vma *g = i < guards->n ? &guards->v[i] : NULL;
+	const struct image_vma *g = i < guards->n ? &guards->v[i] : nullptr;
 	bool inside = g && g->start <= at;
 	uint64_t until = !g ? end : inside ? g->end : g->start;
 
@@ -150,7 +150,7 @@ static bool continues(const struct image_vma *before, const struct image_vma *v)
 int guards_decode(struct image_maps *maps, struct image_maps *guards, const struct wire_vma *v)
 {
 	struct image_vma x = {v->start, v->end, v->offset, v->prot, v->flags & VMA_TRAVELS, v->file};
-	struct image_vma *before = maps->n ? &maps->v[maps->n - 1] : NULL;
+	struct image_vma *before = maps->n ? &maps->v[maps->n - 1] : nullptr;
 	bool beside = guards->n && guards->v[guards->n - 1].end == v->start;
 
 	if (v->flags & VMA_GUARD) {
@@ -207,8 +207,9 @@ static int make(struct builder *b, uint64_t start, uint64_t size, struct err *e)
 	int r = -EOPNOTSUPP;
 
 	if (guards_known())
-		r = b->fresh ? builder_call(b, e, "guarding pages", SYS_madvise, start, size, INSTALL, 0, 0, 0)
-			     : batch_inject(b, e, "guarding pages", NULL, SYS_madvise, start, size, INSTALL, 0, 0, 0);
+		r = b->fresh
+			? builder_call(b, e, "guarding pages", SYS_madvise, start, size, INSTALL, 0, 0, 0)
+			: batch_inject(b, e, "guarding pages", nullptr, SYS_madvise, start, size, INSTALL, 0, 0, 0);
 	else if (b->fresh)
 		return err_reason(e, REASON_NODE_NO_KERNEL, r,
 				  "Linux there is older than 6.13 and cannot guard the page at %#" PRIx64, start);

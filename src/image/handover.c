@@ -62,7 +62,7 @@ static int seize(struct tracee *t)
 	int r;
 
 	while ((r = tracee_seize(t, &e)) == -EPERM && !has_ended(t->pid) && clock_mono_ns() < deadline)
-		(void)poll(NULL, 0, AGAIN_MS);
+		(void)poll(nullptr, 0, AGAIN_MS);
 	return r == -EPERM && has_ended(t->pid) ? -ESRCH : r;
 }
 

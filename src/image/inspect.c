@@ -59,7 +59,7 @@ static void add(struct inspect *x, enum reason reason, const char *fmt, ...)
 	x->n++;
 }
 
-/* The text behind "Name:" in a file of such lines, or NULL. */
+/* The text behind "Name:" in a file of such lines, or nullptr. */
 static const char *field(const char *text, const char *name)
 {
 	size_t n = strlen(name);
@@ -70,14 +70,14 @@ static const char *field(const char *text, const char *name)
 		if (strncmp(p, name, n) == 0 && p[n] == ':')
 			return p + n + 1 + strspn(p + n + 1, " \t");
 	}
-	return NULL;
+	return nullptr;
 }
 
 static uint64_t number(const char *text, const char *name, int base)
 {
 	const char *p = field(text, name);
 
-	return p ? strtoull(p, NULL, base) : 0;
+	return p ? strtoull(p, nullptr, base) : 0;
 }
 
 /* For the thread or its process, blocked or not. */
@@ -99,7 +99,7 @@ static void take_signals(struct inspect *x, const char *text)
 
 int inspect_signals(pid_t pid, struct inspect *ret)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	int r = proc_read_status_text(pid, &text);
 
 	if (r == 0)
@@ -112,7 +112,7 @@ static uint64_t number_of(pid_t pid, const char *name)
 {
 	char text[24];
 
-	return proc_read_status(pid, name, text, sizeof(text)) < 0 ? UINT64_MAX : strtoull(text, NULL, 10);
+	return proc_read_status(pid, name, text, sizeof(text)) < 0 ? UINT64_MAX : strtoull(text, nullptr, 10);
 }
 
 /* Such as spilled-pages, which a shepherd starts. */
@@ -416,7 +416,7 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 		int type;
 		const char *what;
 	} shared[] = {{KCMP_FILES, "descriptors"}, {KCMP_FS, "working directory"}};
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct proc_stat st, now;
 
 	if (proc_read_status_text(tid, &text) < 0 || is_ending(tid, &st))
@@ -445,8 +445,8 @@ static void check_thread(struct inspect *x, pid_t pid, pid_t tid, const char *ma
 
 static void check_threads(struct inspect *x, pid_t pid)
 {
-	_cleanup_free_ pid_t *v = NULL;
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ pid_t *v = nullptr;
+	_cleanup_free_ char *text = nullptr;
 	ssize_t n;
 
 	if (x->threads < 2 || x->state == 'Z')
@@ -473,7 +473,7 @@ bool inspect_may_be_futex(uint64_t nr, const uint64_t args[static 4])
 /* To find that out in a freeze would interrupt the waits of the other threads, and so keep it at home the next time. */
 static void check_timed_waits(struct inspect *x, pid_t pid)
 {
-	_cleanup_free_ pid_t *v = NULL;
+	_cleanup_free_ pid_t *v = nullptr;
 	ssize_t n = x->threads < 2 || x->threads > IMAGE_THREADS_MAX ? 0 : thread_list(pid, &v);
 	char text[200];
 	uint64_t nr, args[4];
@@ -515,7 +515,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 					  "anon_inode:kvm-vm",
 					  "anon_inode:seccomp notify",
 					  "/dev/fuse"};
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	char path[300], target[PATH_MAX];
 	struct view v;
 	struct dirent *d;
@@ -538,7 +538,7 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 		 * its compiler. */
 		if (v.kind == VIEW_HOME && strcmp(strrchr(target, '/'), "/mem") != 0)
 			add(x, REASON_DESCRIPTOR, "its descriptor %s is %s, which shows its memory", d->d_name, target);
-		if (reads_view(pid, (int)strtol(d->d_name, NULL, 10), &v))
+		if (reads_view(pid, (int)strtol(d->d_name, nullptr, 10), &v))
 			add(x, REASON_DESCRIPTOR, "it is just reading %s, its descriptor %s", target, d->d_name);
 		if (x->rings && strcmp(target, URING_NAME) == 0) /* check_rings() has judged it */
 			continue;
@@ -554,12 +554,12 @@ static int check_descriptors(struct inspect *x, pid_t pid)
 
 static void check_timers(struct inspect *x, pid_t pid)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 
-	if (file_read_all(proc_path(pid, "timers"), 1 << 20, &text, NULL) < 0)
+	if (file_read_all(proc_path(pid, "timers"), 1 << 20, &text, nullptr) < 0)
 		return; /* kernels without CHECKPOINT_RESTORE have no such file; then no timer is seen */
 	for (const char *p = strstr(text, "ClockID:"); p; p = strstr(p + 1, "ClockID:")) {
-		long id = strtol(p + 8, NULL, 10);
+		long id = strtol(p + 8, nullptr, 10);
 
 		if (id < 0 || id == 2 || id == 3)
 			add(x, REASON_CPU_TIMER, "it has a timer on its own CPU time");
@@ -589,7 +589,7 @@ static void take_limits(struct inspect *x, pid_t pid, const char *status)
 void inspect_probes(pid_t pid, struct inspect *x, const struct image_maps *m)
 {
 	_cleanup_close_ int fd = pages_open(pid);
-	const struct image_vma *v = fd < 0 ? NULL : uprobes_find(pid, fd, m);
+	const struct image_vma *v = fd < 0 ? nullptr : uprobes_find(pid, fd, m);
 	char link[MAPS_LINK_SIZE], name[120];
 
 	if (!v)
@@ -637,7 +637,7 @@ static void check_watchers(struct inspect *x, pid_t pid, pid_t ppid)
 /* 1: it has memory and descriptors to be looked at. */
 static int check_task(struct inspect *x, pid_t pid, pid_t *ret_ppid, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct proc_stat st;
 	int r = proc_read_stat(pid, &st);
 
@@ -676,7 +676,7 @@ static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool desc
 	check_timers(x, pid);
 	check_vm_shared(x, pid, ppid);
 	if (file_read_small(proc_path(pid, "personality"), text, sizeof(text)) > 0)
-		x->personality = strtoull(text, NULL, 16);
+		x->personality = strtoull(text, nullptr, 16);
 	/* A host would not know which files may not be executed. 32-bit programs have it too, and another reason. */
 	if ((x->personality & READ_IMPLIES_EXEC) && x->mm.start_stack > UINT32_MAX)
 		add(x, REASON_SETTING, "all its readable memory is executable (READ_IMPLIES_EXEC)");
@@ -693,7 +693,7 @@ static int check_beside_maps(struct inspect *x, pid_t pid, pid_t ppid, bool desc
 static int read_maps(const struct inspect *x, struct image_maps *maps, pid_t pid, struct err *e)
 {
 	struct proc_stat st = {.start_code = x->mm.start_code};
-	int r = maps_read(maps, pid, true, NULL);
+	int r = maps_read(maps, pid, true, nullptr);
 
 	if (st.start_code && (r < 0 || !maps->vdso_start)) {
 		r = maps_read(maps, pid, true, e);
@@ -762,7 +762,7 @@ int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, s
 
 bool inspect_pending(pid_t pid, int sig)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	uint64_t pending;
 
 	if (proc_read_status_text(pid, &text) < 0)

@@ -38,7 +38,7 @@ static bool read_field(const char *text, const char *name, long long *ret)
 {
 	const char *line = strstr(text, name);
 
-	*ret = line ? strtoll(line + strlen(name), NULL, 0) : 0;
+	*ret = line ? strtoll(line + strlen(name), nullptr, 0) : 0;
 	return line;
 }
 
@@ -82,14 +82,14 @@ static bool is_mapped_as_usual(pid_t pid, const struct image_maps *m, uint64_t i
 
 static enum uring_state judge_ring(pid_t pid, const char *fd, const struct image_maps *m, struct census *c)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	long long ino, thread, submitted, completed;
 	char path[300];
 
 	c->rings++;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%s", pid, fd);
 	/* The kernel leaves out these lines while the ring is locked. */
-	if (file_read_all(path, 1 << 20, &text, NULL) < 0 || !read_field(text, "\nSqThread:", &thread))
+	if (file_read_all(path, 1 << 20, &text, nullptr) < 0 || !read_field(text, "\nSqThread:", &thread))
 		return URING_BUSY;
 	if (thread != -1)
 		return URING_POLLED;
@@ -103,7 +103,7 @@ static enum uring_state judge_ring(pid_t pid, const char *fd, const struct image
 
 enum uring_state uring_state_of(pid_t pid, const struct image_maps *m)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	enum uring_state state = URING_IDLE;
 	struct census c = {0};
 	const struct dirent *d;

@@ -74,7 +74,7 @@ typedef int (*piece_fn)(struct builder *b, const struct image_vma *of, const str
 			uint64_t end, struct err *e);
 
 /* Cuts every mapping of list into pieces that lie wholly inside or wholly outside of the mappings of `against`, and
- * calls fn for each, with the other mapping or NULL. */
+ * calls fn for each, with the other mapping or nullptr. */
 static int for_pieces(struct builder *b, const struct image_maps *list, const struct image_maps *against, piece_fn fn,
 		      struct err *e)
 {
@@ -91,10 +91,10 @@ static int for_pieces(struct builder *b, const struct image_maps *list, const st
 
 			while (k < against->n && against->v[k].end <= a)
 				k++;
-			o = k < against->n ? &against->v[k] : NULL;
+			o = k < against->n ? &against->v[k] : nullptr;
 			if (o && o->start > a) {
 				end = o->start < end ? o->start : end;
-				o = NULL;
+				o = nullptr;
 			} else if (o && o->end < end) {
 				end = o->end;
 			}
@@ -276,7 +276,7 @@ int layout_map_memory(struct builder *b, const struct image_vma *t, uint64_t sta
 {
 	int r = map_anonymous(b, t, start, end, e);
 
-	return r < 0 ? r : advise(b, t, NULL, start, end, e);
+	return r < 0 ? r : advise(b, t, nullptr, start, end, e);
 }
 
 /* Mapping number i of the target and all others of the same memory, when it is the first of them. Where there are
@@ -302,7 +302,7 @@ static int map_alone(struct builder *b, size_t i, struct err *e)
 	}
 	if (last == i)
 		return map_anonymous(b, &all, all.start, all.end, e);
-	at = maps_find_gap(m, NULL, b->stub + BATCH_STUB_SIZE, end - start);
+	at = maps_find_gap(m, nullptr, b->stub + BATCH_STUB_SIZE, end - start);
 	if (!at)
 		return err_set(e, -ENOMEM, "the process leaves no gap as big as its shared memory");
 	all.prot = PROT_READ | PROT_WRITE;
@@ -408,7 +408,7 @@ static int create_piece(struct builder *b, const struct image_vma *t, const stru
 		r = map_alone(b, (size_t)(t - b->target.v), e);
 	else
 		r = t->file ? map_file(b, t, start, end, e) : map_anonymous(b, t, start, end, e);
-	return r < 0 || !(t->flags & VMA_ADVICE) ? r : advise(b, t, NULL, start, end, e);
+	return r < 0 || !(t->flags & VMA_ADVICE) ? r : advise(b, t, nullptr, start, end, e);
 }
 
 /* Moves the stub to where the image has nothing and unmaps all the rest of the task. */
@@ -423,7 +423,7 @@ static int clear_fresh(struct builder *b, struct err *e)
 	if (r == 0)
 		r = cpu_get_rseq(b->t, &own);
 	if (r == 0 && own.ptr)
-		r = batch_inject(b, e, "unregistering the restartable sequence", NULL, SYS_rseq, own.ptr, own.len, 1,
+		r = batch_inject(b, e, "unregistering the restartable sequence", nullptr, SYS_rseq, own.ptr, own.len, 1,
 				 own.sig, 0, 0);
 	if (r < 0)
 		return r;
@@ -431,7 +431,7 @@ static int clear_fresh(struct builder *b, struct err *e)
 	if (!at)
 		return err_set(e, -ENOMEM, "the process leaves no gap of %llu KiB in its address space",
 			       BATCH_STUB_SIZE >> 10);
-	r = batch_inject(b, e, "mapping the stub", NULL, SYS_mmap, at, BATCH_STUB_SIZE,
+	r = batch_inject(b, e, "mapping the stub", nullptr, SYS_mmap, at, BATCH_STUB_SIZE,
 			 PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, ~0ULL,
 			 0);
 	if (r == 0)
@@ -442,9 +442,9 @@ static int clear_fresh(struct builder *b, struct err *e)
 		return r;
 	b->t->syscall_ip = at;
 	b->stub = at;
-	r = batch_inject(b, e, "clearing memory", NULL, SYS_munmap, 0, at, 0, 0, 0, 0);
+	r = batch_inject(b, e, "clearing memory", nullptr, SYS_munmap, 0, at, 0, 0, 0, 0);
 	if (r == 0)
-		r = batch_inject(b, e, "clearing memory", NULL, SYS_munmap, at + BATCH_STUB_SIZE,
+		r = batch_inject(b, e, "clearing memory", nullptr, SYS_munmap, at + BATCH_STUB_SIZE,
 				 IMAGE_TASK_END - at - BATCH_STUB_SIZE, 0, 0, 0, 0);
 	b->current.n = 0;
 	return r;
@@ -518,7 +518,7 @@ static int for_different(struct builder *b, const struct image_maps *list, const
 		while (k < other->n && other->v[k].start < v->start)
 			k++;
 		if (k == other->n || !same_vma(v, &other->v[k]))
-			r = fn(b, v, NULL, v->start, v->end, e);
+			r = fn(b, v, nullptr, v->start, v->end, e);
 	}
 	return r;
 }
@@ -539,8 +539,8 @@ static int unmap_piece(struct builder *b, const struct image_vma *v, const struc
 static bool builds_on_ahead(struct builder *b)
 {
 	return b->ahead.n && maps_free(&b->target, b->stub, b->stub + BATCH_STUB_SIZE) &&
-	       for_different(b, &b->ahead, &b->target, refuse_special, NULL) == 0 &&
-	       for_different(b, &b->target, &b->ahead, refuse_special, NULL) == 0;
+	       for_different(b, &b->ahead, &b->target, refuse_special, nullptr) == 0 &&
+	       for_different(b, &b->target, &b->ahead, refuse_special, nullptr) == 0;
 }
 
 /* Of what was laid out ahead, only the mappings that the process has changed since are made anew. */

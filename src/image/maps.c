@@ -84,7 +84,7 @@ static int more_files(struct image_maps *m)
 {
 	size_t cap = m->files_cap ? m->files_cap * 2 : 32;
 	uint32_t *index = calloc(2 * cap, sizeof(*index));
-	void *p = index ? reallocarray(m->files, cap, sizeof(*m->files)) : NULL;
+	void *p = index ? reallocarray(m->files, cap, sizeof(*m->files)) : nullptr;
 
 	if (!p) {
 		free(index);
@@ -149,7 +149,7 @@ const struct image_vma *maps_find(const struct image_maps *m, uint64_t addr)
 {
 	size_t i = maps_above(m->v, m->n, sizeof(*m->v), addr);
 
-	return i < m->n && m->v[i].start <= addr ? &m->v[i] : NULL;
+	return i < m->n && m->v[i].start <= addr ? &m->v[i] : nullptr;
 }
 
 static bool is_memory(const struct image_vma *v)
@@ -339,7 +339,7 @@ static bool is_semaphore(const char *name, const char *perms)
 	return strncmp(perms, "rw-s", 4) == 0 && strstr(name, SEMAPHORES); /* behind the path of a chroot, too */
 }
 
-/* A number and the character behind it; NULL: something else stands there. sscanf() takes five times as long, and a
+/* A number and the character behind it; nullptr: something else stands there. sscanf() takes five times as long, and a
  * process may stand still meanwhile. */
 static const char *parse_number(const char *p, unsigned base, char behind, uint64_t *ret)
 {
@@ -347,7 +347,7 @@ static const char *parse_number(const char *p, unsigned base, char behind, uint6
 
 	for (*ret = 0; p && ((*p >= '0' && *p <= '9') || (base == 16 && *p >= 'a' && *p <= 'f')); p++)
 		*ret = *ret * base + (uint64_t)(*p <= '9' ? *p - '0' : *p - 'a' + 10);
-	return p == first ? NULL : *p == behind ? p + 1 : *p ? NULL : p;
+	return p == first ? nullptr : *p == behind ? p + 1 : *p ? nullptr : p;
 }
 
 /* "start-end perms offset dev inode   name" */
@@ -406,7 +406,7 @@ static int parse_vma(struct image_maps *m, const char *line)
 /* What can only be executed has a key of the kernel's, and gets one on any host that has keys. */
 static void parse_key(struct image_vma *v, const char *text)
 {
-	if (strtoul(text, NULL, 10) && v->prot != PROT_EXEC)
+	if (strtoul(text, nullptr, 10) && v->prot != PROT_EXEC)
 		v->flags |= VMA_KEYED;
 }
 
@@ -424,9 +424,9 @@ int maps_parse(struct image_maps *m, char *text)
 		else if (*line == 'P' && strncmp(line, "ProtectionKey:", 14) == 0 && m->n)
 			parse_key(&m->v[m->n - 1], line + 14);
 		else if (*line == 'A' && strncmp(line, "Anonymous:", 10) == 0)
-			m->own_bytes += strtoull(line + 10, NULL, 10) << 10;
+			m->own_bytes += strtoull(line + 10, nullptr, 10) << 10;
 		else if (*line == 'S' && strncmp(line, "Swap:", 5) == 0)
-			m->own_bytes += strtoull(line + 5, NULL, 10) << 10;
+			m->own_bytes += strtoull(line + 5, nullptr, 10) << 10;
 		else if ((*line >= '0' && *line <= '9') || (*line >= 'a' && *line <= 'f'))
 			r = parse_vma(m, line);
 		if (r < 0)
@@ -531,8 +531,8 @@ int maps_probe_at(struct maps_probe *p, uint64_t addr, struct image_vma *ret)
 
 	if (r != -ENOTTY)
 		return r == 0 && ret->start > addr ? -ENOENT : r;
-	r = p->all.n ? 0 : maps_read(&p->all, p->pid, false, NULL);
-	v = r == 0 ? maps_find(&p->all, addr) : NULL;
+	r = p->all.n ? 0 : maps_read(&p->all, p->pid, false, nullptr);
+	v = r == 0 ? maps_find(&p->all, addr) : nullptr;
 	if (!v)
 		return r < 0 ? r : -ENOENT;
 	*ret = *v;
@@ -557,7 +557,7 @@ int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr)
 	int r = fd < 0 ? fd : maps_query(fd, addr, m, &v);
 
 	if (r == -ENOTTY)
-		return maps_read(m, pid, false, NULL);
+		return maps_read(m, pid, false, nullptr);
 	if (r == 0)
 		maps_mark(m, &v);
 	return r < 0 ? r : maps_replace(m, &v);

@@ -21,14 +21,14 @@ int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e) _
 /* The same bit by bit, for one who has other work meanwhile. */
 struct maps_reader {
 	int fd;
-	char *text; /* NULL: it is not open */
+	char *text; /* nullptr: it is not open */
 	size_t len;
 };
 int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags) _must_check_;
 int maps_read_some(struct image_maps *m, struct maps_reader *from) _must_check_; /* appends; 1: there is more */
 void maps_close(struct maps_reader *from);
 /* The mapping at addr or the next one above, without the list: PROCMAP_QUERY. It has no flag but VMA_SHARED. Its file
- * gets a number in `files`, or none if that is NULL. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
+ * gets a number in `files`, or none if that is nullptr. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
 int maps_query_open(pid_t pid) _must_check_; /* the descriptor for that, or -errno */
 int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret) _must_check_;
 bool maps_may_write_shared(pid_t pid); /* false: the kernel knows of no mapping that is shared and writable */
@@ -62,7 +62,7 @@ int maps_copy(struct image_maps *to, const struct image_maps *from) _must_check_
 /* Index of the first of n ascending ranges that ends above addr, n: none. Each has `size` bytes and begins with its
  * start and end, as struct image_vma does. */
 size_t maps_above(const void *v, size_t n, size_t size, uint64_t addr);
-/* The mapping that holds addr, or NULL. */
+/* The mapping that holds addr, or nullptr. */
 const struct image_vma *maps_find(const struct image_maps *m, uint64_t addr);
 /* How many mappings from number i on are private memory of no file, side by side, and agree in the flags `same`. Where
  * a process has thousands of them, they are looked at together. 0: number i is none. */
@@ -81,7 +81,7 @@ uint32_t maps_file(struct image_maps *m, uint64_t dev, uint64_t ino);
 bool maps_same_layout(const struct image_maps *a, const struct image_maps *b);
 bool maps_same_one(const struct image_maps *a, const struct image_vma *x, const struct image_maps *b,
 		   const struct image_vma *y); /* the same for x of a, and y of b */
-/* A gap of `size` bytes at a multiple of 64 KiB, as low as possible from `from`, free in m and (may be NULL) in
+/* A gap of `size` bytes at a multiple of 64 KiB, as low as possible from `from`, free in m and (may be nullptr) in
  * other. 0 when there is none. */
 uint64_t maps_find_gap(const struct image_maps *m, const struct image_maps *other, uint64_t from, uint64_t size);
 /* The highest address from which on `size` bytes are free and end at `limit` or below. 0 when there is none. */

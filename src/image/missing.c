@@ -14,7 +14,7 @@
 
 void missing_release(struct missing *m)
 {
-	free(m->v ? m->v - m->before : NULL);
+	free(m->v ? m->v - m->before : nullptr);
 	*m = (struct missing){0};
 }
 
@@ -22,13 +22,13 @@ void missing_release(struct missing *m)
 static int widen(struct missing *m)
 {
 	size_t cap = m->n * 3 + 16, before = (cap - m->n) / 2;
-	struct missing_part *p = reallocarray(NULL, cap, sizeof(*p));
+	struct missing_part *p = reallocarray(nullptr, cap, sizeof(*p));
 
 	if (!p)
 		return -ENOMEM;
 	if (m->n)
 		memcpy(p + before, m->v, m->n * sizeof(*p));
-	free(m->v ? m->v - m->before : NULL);
+	free(m->v ? m->v - m->before : nullptr);
 	m->v = p;
 	m->v += before;
 	m->before = before;
@@ -94,7 +94,7 @@ int missing_cut(struct missing *m, uint64_t start, uint64_t end)
 
 int missing_add(struct missing *m, uint64_t start, uint64_t end, uint64_t home)
 {
-	struct missing_part *last = m->n ? &m->v[m->n - 1] : NULL;
+	struct missing_part *last = m->n ? &m->v[m->n - 1] : nullptr;
 	size_t at;
 
 	if (last && start == last->end && home == last->home + (last->end - last->start)) {
@@ -154,7 +154,7 @@ const struct missing_part *missing_from(const struct missing *m, uint64_t addr)
 {
 	size_t at = find(m, addr);
 
-	return at < m->n ? &m->v[at] : NULL;
+	return at < m->n ? &m->v[at] : nullptr;
 }
 
 bool missing_at(const struct missing *m, uint64_t addr, uint64_t *ret_home)

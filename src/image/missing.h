@@ -31,7 +31,7 @@ int missing_cut(struct missing *m, uint64_t start, uint64_t end) _must_check_;
 /* The guest has moved `len` bytes of its memory from one place to another, mremap(2). */
 int missing_move(struct missing *m, uint64_t from, uint64_t to, uint64_t len) _must_check_;
 
-/* The part that has addr, or the next one above it; NULL: there is none. */
+/* The part that has addr, or the next one above it; nullptr: there is none. */
 const struct missing_part *missing_from(const struct missing *m, uint64_t addr);
 /* Is addr still to come? */
 bool missing_at(const struct missing *m, uint64_t addr, uint64_t *ret_home);

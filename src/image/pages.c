@@ -171,7 +171,7 @@ bool pages_can_skip(int pagemap_fd)
 
 int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
 {
-	int r = scan_ioctl(pagemap_fd, scan_for(start, end), fn, NULL, ctx);
+	int r = scan_ioctl(pagemap_fd, scan_for(start, end), fn, nullptr, ctx);
 
 	return r == -ENOTTY || r == -EINVAL ? scan_file(pagemap_fd, start, end, fn, ctx) : r;
 }
@@ -185,7 +185,7 @@ int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_onl
 	arg.category_mask &= ~(uint64_t)PAGE_IS_PFNZERO_;
 	if (written_only)
 		arg.category_mask |= PAGE_IS_WRITTEN_;
-	r = scan_ioctl(pagemap_fd, arg, fn, NULL, ctx);
+	r = scan_ioctl(pagemap_fd, arg, fn, nullptr, ctx);
 	if (r == -ENOTTY || r == -EINVAL)
 		return written_only ? r : scan_file(pagemap_fd, start, end, fn, ctx);
 	return r;
@@ -193,7 +193,7 @@ int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_onl
 
 int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)
 {
-	int r = scan_ioctl(pagemap_fd, scan_anonymous(start, end), fn, NULL, ctx);
+	int r = scan_ioctl(pagemap_fd, scan_anonymous(start, end), fn, nullptr, ctx);
 
 	return r == -ENOTTY || r == -EINVAL ? scan_file(pagemap_fd, start, end, fn, ctx) : r;
 }
@@ -203,7 +203,7 @@ int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, voi
 	struct pm_scan_arg_ arg = scan_anonymous(start, end);
 
 	arg.category_mask |= PAGE_IS_WRITTEN_;
-	return scan_ioctl(pagemap_fd, arg, fn, NULL, ctx);
+	return scan_ioctl(pagemap_fd, arg, fn, nullptr, ctx);
 }
 
 struct next {
@@ -261,7 +261,7 @@ int pages_sort(int pagemap_fd, uint64_t start, uint64_t end, pages_sort_fn fn, v
 
 	arg.flags = CHECK_WPASYNC_;
 	arg.return_mask = PAGE_IS_WRITTEN_;
-	return scan_ioctl(pagemap_fd, arg, NULL, fn, ctx);
+	return scan_ioctl(pagemap_fd, arg, nullptr, fn, ctx);
 }
 
 /* Of these categories and no other condition. */
@@ -270,7 +270,7 @@ static int scan_of(int fd, uint64_t start, uint64_t end, uint64_t categories, pa
 	struct pm_scan_arg_ arg = {.size = sizeof(arg), .start = start, .end = end, .category_anyof_mask = categories};
 
 	arg.return_mask = categories;
-	return scan_ioctl(fd, arg, fn, NULL, ctx);
+	return scan_ioctl(fd, arg, fn, nullptr, ctx);
 }
 
 int pages_guards(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx)

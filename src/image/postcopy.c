@@ -98,7 +98,7 @@ static int leave(struct sender *s, const struct image_vma *v, struct later *late
 int postcopy_leave(struct sender *s, const struct image_threads *threads, bool *left)
 {
 	_cleanup_free_ struct later *later = calloc(1, sizeof(*later));
-	_cleanup_free_ uint64_t *hot = NULL;
+	_cleanup_free_ uint64_t *hot = nullptr;
 	const struct image_maps *maps = s->c->maps;
 	size_t hot_n = 0;
 	int r = later ? list_hot_pages(threads, &hot, &hot_n) : -ENOMEM;

@@ -263,7 +263,7 @@ int capture_ahead_without(struct capture_ahead *a, uint64_t start, uint64_t end)
 static bool was_sent(const struct capture_ahead *a, uint64_t addr, uint64_t *until)
 {
 	size_t i = maps_above(a->maps.v, a->maps.n, sizeof(*a->maps.v), addr);
-	const struct image_vma *v = i < a->maps.n ? &a->maps.v[i] : NULL;
+	const struct image_vma *v = i < a->maps.n ? &a->maps.v[i] : nullptr;
 	bool sent = v && v->start <= addr && (a->round || addr < a->at);
 
 	*until = !v                                    ? IMAGE_TASK_END

@@ -89,7 +89,7 @@ static int map_in_parts(struct builder *b, const struct image_vma *v, const stru
 int precopy_room_make(struct builder *b, const struct image_vma *v, struct err *e)
 {
 	int r = b->current.n ? 0 : maps_read(&b->current, b->t->pid, true, e);
-	const struct image_vma *parts = NULL;
+	const struct image_vma *parts = nullptr;
 	size_t n = r == 0 ? kept_parts(b, v, &parts) : 0;
 
 	if (count_changes(parts, n) > FEW_CHANGES)

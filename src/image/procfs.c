@@ -134,11 +134,11 @@ static bool begins_mapping(const char *line)
 /* The first mapping that is the one of this line, or lies behind it; *exact: the one. */
 static size_t find_mapping(const char *text, const char *line, bool *exact)
 {
-	uint64_t start = strtoull(line, NULL, 16), found = 0;
+	uint64_t start = strtoull(line, nullptr, 16), found = 0;
 	size_t at = 0;
 
 	for (; text[at]; at = next_line(text, at)) {
-		found = begins_mapping(text + at) ? strtoull(text + at, NULL, 16) : 0;
+		found = begins_mapping(text + at) ? strtoull(text + at, nullptr, 16) : 0;
 		if (found >= start)
 			break;
 	}

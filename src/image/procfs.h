@@ -59,8 +59,8 @@ struct view_host {
 };
 
 /* The text of maps or smaps: the guest's own mappings where they are anonymous, home's names for those of files, and
- * home's vdso. deputy: the same file of the deputy, changed. NULL for out: only the sizes. 0, -ENOMEM, -EPROTO, -E2BIG
- * for more than VIEW_TEXT_MAX. */
+ * home's vdso. deputy: the same file of the deputy, changed. nullptr for out: only the sizes. 0, -ENOMEM, -EPROTO,
+ * -E2BIG for more than VIEW_TEXT_MAX. */
 int view_maps(char *guest, char *deputy, uint64_t vdso_start, uint64_t vdso_end, struct buf *out,
 	      struct view_sizes *ret) _must_check_;
 /* The text of stat, statm or status; deputy: that of the deputy. 0, -ENOMEM, -EPROTO. */

@@ -21,7 +21,7 @@ static uint64_t kib(const char *status, const char *name)
 	for (const char *p = status; p; p = strchr(p, '\n')) {
 		p += *p == '\n';
 		if (strncmp(p, name, n) == 0 && p[n] == ':')
-			return strtoull(p + n + 1, NULL, 10);
+			return strtoull(p + n + 1, nullptr, 10);
 	}
 	return 0;
 }
@@ -40,7 +40,7 @@ static uint64_t larger(uint64_t a, uint64_t b)
 static int stat_field(unsigned field, const char *word, size_t len, const struct view_host *host,
 		      const struct view_sizes *sizes, struct buf *out)
 {
-	uint64_t home = strtoull(word, NULL, 10);
+	uint64_t home = strtoull(word, nullptr, 10);
 
 	switch (field) {
 	case 3:

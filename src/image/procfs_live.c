@@ -37,13 +37,13 @@ int view_text(const struct view *v, enum view_kind kind, char **ret)
 			       view_name(kind));
 	else
 		(void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/%s", v->pid, view_name(kind));
-	return file_read_all(path, VIEW_TEXT_MAX, ret, NULL);
+	return file_read_all(path, VIEW_TEXT_MAX, ret, nullptr);
 }
 
 int view_read(const struct view *v, bool traced, struct buf *out)
 {
 	bool figures = v->kind == VIEW_STAT || v->kind == VIEW_STATM || v->kind == VIEW_STATUS;
-	_cleanup_free_ char *text = NULL, *status = NULL;
+	_cleanup_free_ char *text = nullptr, *status = nullptr;
 	int r = view_text(v, v->kind, &text);
 
 	if (r == 0 && figures)

@@ -24,7 +24,7 @@ struct entry {
 	char perms[5];
 	const char *dev; /* "fe:00" and the file's number, up to the spaces before the name */
 	size_t dev_len;
-	const char *name, *line; /* line: NULL when it has to be written anew */
+	const char *name, *line; /* line: nullptr when it has to be written anew */
 	char *more, *more_end; /* lines of attributes */
 };
 
@@ -125,7 +125,7 @@ static const struct entry *find(const struct entries *list, uint64_t addr)
 		else
 			hi = mid;
 	}
-	return lo < list->n && list->v[lo].start <= addr ? &list->v[lo] : NULL;
+	return lo < list->n && list->v[lo].start <= addr ? &list->v[lo] : nullptr;
 }
 
 static bool is_nameless(const struct entry *x)
@@ -144,7 +144,7 @@ static int number_nameless(struct entry *x, const struct entries *deputy)
 	x->dev = at->dev;
 	x->dev_len = at->dev_len;
 	x->name = at->name;
-	x->line = NULL;
+	x->line = nullptr;
 	return 0;
 }
 
@@ -164,7 +164,7 @@ static int name_file(struct entry *x, const struct entries *deputy)
 	x->dev = at->dev;
 	x->dev_len = at->dev_len;
 	x->name = at->name;
-	x->line = NULL;
+	x->line = nullptr;
 	return 0;
 }
 
@@ -191,11 +191,11 @@ static int add_file(struct entries *list, const struct entry *x, const struct en
 static void hide_flags(struct entry *x)
 {
 	static const char *const ours[] = {" um", " uw"};
-	char *flags = x->more ? strstr(x->more, "VmFlags:") : NULL;
+	char *flags = x->more ? strstr(x->more, "VmFlags:") : nullptr;
 
 	for (size_t i = 0; flags && flags < x->more_end && i < ARRAY_SIZE(ours); i++) {
 		char *end = memchr(flags, '\n', (size_t)(x->more_end - flags));
-		char *at = end ? memmem(flags, (size_t)(end - flags), ours[i], 3) : NULL;
+		char *at = end ? memmem(flags, (size_t)(end - flags), ours[i], 3) : nullptr;
 
 		if (!at)
 			continue;

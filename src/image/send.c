@@ -108,7 +108,7 @@ int send_pages(void *ctx, uint64_t addr, uint64_t pages)
 		/* If the guest has just dropped such a page, we would wait for ourselves to give it. */
 		r = s->tracked ? tracee_read_present(s->c->t, addr, s->batch, n * IMAGE_PAGE)
 			       : send_read(s->c, addr, s->batch, n);
-		if (r == 0 && s->tracked && pages_sort(s->c->pagemap_fd, addr, until, pass, NULL) < 0)
+		if (r == 0 && s->tracked && pages_sort(s->c->pagemap_fd, addr, until, pass, nullptr) < 0)
 			r = -EFAULT;
 		if (r < 0)
 			return err_set(s->e, r, "the memory at %#" PRIx64 " cannot be read: %s", addr, strerror(-r));

@@ -30,14 +30,14 @@ static bool runs_beside(pid_t pid, pid_t maker, pid_t child)
 			return false;
 		if (st.state != 'R')
 			return shared_vm_with(pid, child);
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	return false;
 }
 
 pid_t shared_vm_child(pid_t pid)
 {
-	_cleanup_free_ pid_t *threads = NULL;
+	_cleanup_free_ pid_t *threads = nullptr;
 	ssize_t n = thread_list(pid, &threads);
 
 	for (ssize_t i = 0; i < n; i++) {

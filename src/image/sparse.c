@@ -51,17 +51,17 @@ static bool is_candidate(const struct image_vma *v)
 /* A mapping's line is followed by one for each of its figures, `Swap` after `Anonymous`: proc_pid_smaps(5). */
 static void mark_empty(struct image_maps *m, FILE *smaps)
 {
-	_cleanup_free_ char *line = NULL;
-	struct image_vma *v = NULL;
+	_cleanup_free_ char *line = nullptr;
+	struct image_vma *v = nullptr;
 	uint64_t start, end, kib;
 	size_t cap = 0;
 
 	while (getline(&line, &cap, smaps) > 0) {
 		if (sscanf(line, "%" SCNx64 "-%" SCNx64, &start, &end) == 2) {
 			v = m->v + maps_above(m->v, m->n, sizeof(*m->v), start);
-			v = v < m->v + m->n && v->start == start && v->end == end && is_candidate(v) ? v : NULL;
+			v = v < m->v + m->n && v->start == start && v->end == end && is_candidate(v) ? v : nullptr;
 		} else if (v && sscanf(line, "Anonymous: %" SCNu64, &kib) == 1 && kib) {
-			v = NULL;
+			v = nullptr;
 		} else if (v && sscanf(line, "Swap: %" SCNu64, &kib) == 1 && !kib) {
 			v->flags |= VMA_RESERVED;
 		}
@@ -70,7 +70,7 @@ static void mark_empty(struct image_maps *m, FILE *smaps)
 
 void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd)
 {
-	_cleanup_fclose_ FILE *smaps = NULL;
+	_cleanup_fclose_ FILE *smaps = nullptr;
 	uint64_t bytes = 0;
 
 	for (struct image_vma *v = m->v; v < m->v + m->n; v++) {

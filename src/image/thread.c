@@ -34,7 +34,7 @@ struct image_thread *image_threads_find(const struct image_threads *l, pid_t tid
 		if (l->v[i]->tid == tid)
 			return l->v[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 int image_thread_encode(const struct image_thread *t, struct buf *out)

@@ -90,11 +90,11 @@ int tracee_seize_and_interrupt(struct tracee *t, uint64_t ns)
 
 	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_NODEFER}, &old);
 	if (sigsetjmp(too_late, 0) == 0) {
-		(void)setitimer(ITIMER_REAL, &(struct itimerval){.it_value = in}, NULL);
+		(void)setitimer(ITIMER_REAL, &(struct itimerval){.it_value = in}, nullptr);
 		r = request(PTRACE_SEIZE, t, 0, TRACEE_OPTIONS);
 	}
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
-	(void)sigaction(SIGALRM, &old, NULL);
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, nullptr);
+	(void)sigaction(SIGALRM, &old, nullptr);
 	if (r == -ETIMEDOUT) /* the signal may have come just as the call succeeded */
 		return tracee_interrupt(t) == 0 ? 0 : -ETIMEDOUT;
 	return r < 0 ? r : tracee_interrupt(t);
@@ -277,7 +277,7 @@ static bool ends_untold(const struct tracee *t)
 	char tgid[20];
 
 	return proc_read_thread_stat(t->pid, t->pid, &st) == 0 && st.state == 'Z' && st.num_threads > 1 &&
-	       proc_read_status(t->pid, "Tgid", tgid, sizeof(tgid)) == 0 && strtol(tgid, NULL, 10) == t->pid;
+	       proc_read_status(t->pid, "Tgid", tgid, sizeof(tgid)) == 0 && strtol(tgid, nullptr, 10) == t->pid;
 }
 
 void tracee_set_excuse(bool (*excuses)(void *arg, pid_t pid), void *arg)
@@ -316,7 +316,7 @@ static int wait_until(struct tracee *t, uint64_t deadline_ns)
 			ts.tv_nsec = (long)(deadline_ns - now);
 		else if (now < deadline_ns)
 			ts.tv_nsec = look;
-		(void)sigtimedwait(&set, NULL, &ts);
+		(void)sigtimedwait(&set, nullptr, &ts);
 		r = tracee_poll(t);
 		if (r != 0)
 			return r < 0 ? r : 0;

@@ -57,7 +57,7 @@ struct tracee {
 	       END_HELD, /* TRACEE_ENDED, but it still has all that it had, and nobody else knows */
 	} end;
 	bool group_stop; /* its process was stopped by job control when it last came to TRACEE_EVENT or TRACEE_GROUP */
-	void (*meanwhile)(void *arg); /* called all the time while it is waited for; NULL: nothing to do */
+	void (*meanwhile)(void *arg); /* called all the time while it is waited for; nullptr: nothing to do */
 	void *meanwhile_arg;
 	enum { /* a SIGSTOP that has come while all other signals were blocked: tracee_takes_stop() */
 	       SIGSTOP_NONE,

@@ -79,7 +79,7 @@ static bool is_below(const char *path, const char *tree)
 
 const char *twin_name(const char *path)
 {
-	return is_below(path, USR) ? path + strlen(USR) : is_below(path, OPT) ? path : NULL;
+	return is_below(path, USR) ? path + strlen(USR) : is_below(path, OPT) ? path : nullptr;
 }
 
 /* No mount is entered but that of /usr: /opt often comes from a server, which may not answer. */
@@ -119,7 +119,7 @@ static bool only_root_writes(int fd, const struct stat *st)
 	if (st->st_uid != 0 || (st->st_mode & S_IWOTH))
 		return false;
 	return !(st->st_mode & S_IWGRP) ||
-	       (st->st_gid == 0 && fgetxattr(fd, "system.posix_acl_access", NULL, 0) < 0 && errno == ENODATA);
+	       (st->st_gid == 0 && fgetxattr(fd, "system.posix_acl_access", nullptr, 0) < 0 && errno == ENODATA);
 }
 
 static bool is_systems(int fd, const struct stat *st)
@@ -143,14 +143,14 @@ static int hash_file(int fd, uint8_t ret[static TWIN_DIGEST])
 {
 	_cleanup_free_ uint8_t *piece = aligned_alloc(CACHE_LINE, PIECE); /* see buf_copy() */
 	EVP_MD_CTX *md = EVP_MD_CTX_new();
-	bool ok = piece && md && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1;
+	bool ok = piece && md && EVP_DigestInit_ex(md, EVP_sha256(), nullptr) == 1;
 	ssize_t n = 1;
 
 	for (off_t at = 0; ok && n > 0; at += n) {
 		n = pread(fd, piece, PIECE, at);
 		ok = n >= 0 && at <= TWIN_MAPPED_MOST && EVP_DigestUpdate(md, piece, (size_t)n) == 1;
 	}
-	ok = ok && EVP_DigestFinal_ex(md, ret, NULL) == 1;
+	ok = ok && EVP_DigestFinal_ex(md, ret, nullptr) == 1;
 	EVP_MD_CTX_free(md);
 	return ok ? 0 : -EIO;
 }
@@ -177,7 +177,7 @@ static int hash_settled(int file, const struct stat *st, uint8_t ret[static TWIN
 	_cleanup_close_ int fd = open_again(file);
 	int r;
 
-	if (fd < 0 || llabs(time(NULL) - st->st_ctim.tv_sec) < SETTLED_SECONDS || !has_no_writer(fd))
+	if (fd < 0 || llabs(time(nullptr) - st->st_ctim.tv_sec) < SETTLED_SECONDS || !has_no_writer(fd))
 		return -EAGAIN;
 	r = hash_file(fd, ret);
 	if (r == 0 && (!has_no_writer(fd) || !twin_unchanged(fd, st)))
@@ -224,7 +224,7 @@ static void await_turn(int table, const struct name *name)
 	uint64_t deadline = clock_mono_ns() + TURN_NS;
 
 	while (lock_set(table, name, F_WRLCK) == -EAGAIN && clock_mono_ns() < deadline)
-		(void)poll(NULL, 0, LOOK_MS);
+		(void)poll(nullptr, 0, LOOK_MS);
 }
 
 static int work_out(int table, int fd, const struct stat *st, struct row *row)

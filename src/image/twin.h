@@ -17,7 +17,7 @@
 #define TWIN_MAPPED_MOST (128 << 20)
 #define TWIN_OPENED_MOST (1 << 20)
 
-/* What messages call the file with this path. NULL: it lies outside of /usr and /opt. */
+/* What messages call the file with this path. nullptr: it lies outside of /usr and /opt. */
 const char *twin_name(const char *path);
 /* Opens this node's file of such a name for reading. A descriptor, or -errno. */
 int twin_find(const char *name) _must_check_;

@@ -68,5 +68,5 @@ const struct image_vma *uprobes_find(pid_t pid, int pagemap_fd, const struct ima
 		    pages_scan(pagemap_fd, v->start, v->end, compare_pages, &s) == -EEXIST)
 			return v;
 	}
-	return NULL;
+	return nullptr;
 }

@@ -5,7 +5,7 @@
 
 #include "image.h"
 
-/* The first mapping that has one; NULL: none. */
+/* The first mapping that has one; nullptr: none. */
 const struct image_vma *uprobes_find(pid_t pid, int pagemap_fd, const struct image_maps *m);
 
 #endif

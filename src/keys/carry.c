@@ -30,7 +30,7 @@ int carry_frame(bool member, int keys, const struct wire_header *h, const uint8_
 /* A joiner's daemon hears of the end only when the member has read all, and so knows the new key. */
 static void finish(struct link *l, uint64_t deadline_ns)
 {
-	if (link_flush_wait(l, deadline_ns, NULL) == 0 && shutdown(link_fd(l), SHUT_WR) == 0)
+	if (link_flush_wait(l, deadline_ns, nullptr) == 0 && shutdown(link_fd(l), SHUT_WR) == 0)
 		link_linger(l, deadline_ns);
 }
 
@@ -41,8 +41,9 @@ static bool pass_frames(bool member, int keys, struct link *from, struct link *t
 	const uint8_t *body;
 	int r;
 
-	while ((r = link_recv(from, &h, &body, NULL)) > 0 && carry_frame(member, keys, &h, body, link_out(to)) == 0 &&
-	       link_flush_wait(to, deadline_ns, NULL) == 0 && h.type != WIRE_JOIN_KEY)
+	while ((r = link_recv(from, &h, &body, nullptr)) > 0 &&
+	       carry_frame(member, keys, &h, body, link_out(to)) == 0 &&
+	       link_flush_wait(to, deadline_ns, nullptr) == 0 && h.type != WIRE_JOIN_KEY)
 		;
 	if (r != 0)
 		finish(to, deadline_ns);
@@ -62,18 +63,18 @@ static void pass_preamble(int outside, int daemon)
 
 static int open_link(struct link **ret, int *fd, bool member, uint64_t id, const uint8_t *secret, uint64_t deadline_ns)
 {
-	int r = link_new_joining(ret, *fd, member, id, secret, NULL);
+	int r = link_new_joining(ret, *fd, member, id, secret, nullptr);
 
 	if (r < 0)
 		return r;
 	*fd = -1;
-	return link_handshake_wait(*ret, deadline_ns, NULL);
+	return link_handshake_wait(*ret, deadline_ns, nullptr);
 }
 
 void carry(const struct wire_keys_carry *order, int keys, int outside, int daemon)
 {
 	_cleanup_close_ int far_fd = outside, near_fd = daemon;
-	_cleanup_link_ struct link *far = NULL, *near = NULL;
+	_cleanup_link_ struct link *far = nullptr, *near = nullptr;
 	uint64_t now = clock_mono_ns(), deadline = now + JOINING_NS;
 	uint64_t proved = order->member ? now + STRANGER_NS : deadline;
 	struct pollfd fds[] = {{.fd = outside, .events = POLLIN}, {.fd = daemon, .events = POLLIN}};
@@ -84,7 +85,7 @@ void carry(const struct wire_keys_carry *order, int keys, int outside, int daemo
 		pass_preamble(outside, daemon);
 		return;
 	}
-	if (open_link(&near, &near_fd, !order->member, order->id, NULL, deadline) < 0)
+	if (open_link(&near, &near_fd, !order->member, order->id, nullptr, deadline) < 0)
 		return;
 	while (clock_mono_ns() < deadline && pass_frames(order->member, keys, far, near, deadline) &&
 	       pass_frames(order->member, keys, near, far, deadline))

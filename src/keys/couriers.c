@@ -20,7 +20,7 @@ void courier_forget(struct courier *c)
 /* That of a joiner may have ended, and its key still wait here; so the oldest goes first. */
 static struct courier *free_place(struct couriers *couriers)
 {
-	struct courier *best = NULL;
+	struct courier *best = nullptr;
 
 	for (struct courier *c = couriers->all; c < couriers->all + COURIERS_MAX; c++)
 		if ((!c->ticket || poll(&(struct pollfd){.fd = c->fd}, 1, 0) > 0) &&
@@ -52,7 +52,7 @@ int64_t courier_start(struct couriers *couriers, const struct wire_keys_carry *o
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 	ours = pair[0];
 	theirs = pair[1];
-	fd = helper_program_start((const char *[]){"godwit-courier", NULL}, theirs, e);
+	fd = helper_program_start((const char *[]){"godwit-courier", nullptr}, theirs, e);
 	if (fd < 0)
 		return fd;
 	r = send_order(fd, order, connection);
@@ -69,5 +69,5 @@ struct courier *courier_find(struct couriers *couriers, uint64_t ticket, bool me
 	for (struct courier *c = couriers->all; c < couriers->all + COURIERS_MAX; c++)
 		if (c->ticket && (uint64_t)c->ticket == ticket && c->member == member)
 			return c;
-	return NULL;
+	return nullptr;
 }

@@ -143,7 +143,7 @@ static int64_t do_withdraw(struct monitor *m, struct call *c)
 		return tokens_drop(&m->tokens);
 	if (t)
 		token_drop(t);
-	return t != NULL;
+	return t != nullptr;
 }
 
 static int64_t do_accept(struct monitor *m, struct call *c)
@@ -160,7 +160,7 @@ static int64_t do_accept(struct monitor *m, struct call *c)
 static int64_t do_grant(struct monitor *m, struct call *c)
 {
 	struct courier *courier = courier_find(&m->couriers, c->in.keys_grant.ticket, true);
-	struct token *t = courier ? token_find(&m->tokens, courier->token) : NULL;
+	struct token *t = courier ? token_find(&m->tokens, courier->token) : nullptr;
 	const char *key = keys_cluster(m->keys)->key;
 	ssize_t n;
 

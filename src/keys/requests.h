@@ -13,7 +13,7 @@
 
 struct monitor {
 	const char *state_dir, *run_dir;
-	struct keys *keys; /* NULL: in no cluster */
+	struct keys *keys; /* nullptr: in no cluster */
 	struct keys_pair proposed; /* the node's next */
 	struct tokens tokens;
 	struct couriers couriers;

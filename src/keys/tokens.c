@@ -14,7 +14,7 @@ static bool serves(const struct token *t)
 struct token *token_make(struct tokens *tokens, struct token_text *text, unsigned uses, struct err *e)
 {
 	if (keys_random(&text->id, sizeof(text->id), e) < 0 || keys_random(text->secret, sizeof(text->secret), e) < 0)
-		return NULL;
+		return nullptr;
 	for (struct token *t = tokens->all; t < tokens->all + TOKENS_MAX; t++) {
 		if (serves(t))
 			continue;
@@ -23,7 +23,7 @@ struct token *token_make(struct tokens *tokens, struct token_text *text, unsigne
 		return t;
 	}
 	(void)err_reason(e, REASON_BUSY, -EBUSY, "%u tokens of this node wait to be used already", TOKENS_MAX);
-	return NULL;
+	return nullptr;
 }
 
 struct token *token_find(struct tokens *tokens, uint64_t id)
@@ -31,7 +31,7 @@ struct token *token_find(struct tokens *tokens, uint64_t id)
 	for (struct token *t = tokens->all; t < tokens->all + TOKENS_MAX; t++)
 		if (t->id == id && serves(t))
 			return t;
-	return NULL;
+	return nullptr;
 }
 
 void token_drop(struct token *t)

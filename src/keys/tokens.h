@@ -21,9 +21,9 @@ struct tokens {
 	} all[TOKENS_MAX];
 };
 
-/* Gives the text, which has its expiry, an id and a secret. NULL with e. */
+/* Gives the text, which has its expiry, an id and a secret. nullptr with e. */
 struct token *token_make(struct tokens *tokens, struct token_text *text, unsigned uses, struct err *e);
-struct token *token_find(struct tokens *tokens, uint64_t id); /* NULL: none that still serves */
+struct token *token_find(struct tokens *tokens, uint64_t id); /* nullptr: none that still serves */
 void token_drop(struct token *t);
 int tokens_drop(struct tokens *tokens); /* how many still served */
 

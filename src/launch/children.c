@@ -62,7 +62,7 @@ static void kill_late(void *arg)
 {
 	struct child *c = arg;
 
-	c->killer = NULL;
+	c->killer = nullptr;
 	(void)kill(c->pid, SIGKILL);
 }
 
@@ -77,7 +77,7 @@ static struct child *child_find(struct launcher *l, int64_t pid)
 
 bool children_has(struct launcher *l, int64_t pid)
 {
-	return child_find(l, pid) != NULL;
+	return child_find(l, pid) != nullptr;
 }
 
 /* A helper that is asked first can clean up behind itself; one that does not listen is ended. */
@@ -99,7 +99,7 @@ static void sweep_groups(void *arg)
 
 	int jobs = quotas_sweep(&l->jobs), guests = group_remove(&l->memory), commands = shares_sweep(&l->commands);
 
-	l->sweep = NULL;
+	l->sweep = nullptr;
 	if (guests == 0)
 		patience_end(&l->patience);
 	if ((guests == -EBUSY || commands == -EBUSY || jobs == -EBUSY) && l->sweeps-- > 0)
@@ -111,13 +111,13 @@ void children_start_files(void *arg)
 {
 	struct launcher *l = arg;
 	char path[320], tree[256], arg_run[] = "--run", arg_tree[] = "--tree";
-	char *argv[] = {path, arg_run, l->run, arg_tree, tree, NULL};
+	char *argv[] = {path, arg_run, l->run, arg_tree, tree, nullptr};
 	struct err e = {0};
 
 	if (!l->tree || snprintf(tree, sizeof(tree), "%s", l->tree) >= (int)sizeof(tree) || geteuid() != 0 ||
 	    access("/dev/fuse", F_OK) < 0 || spawn_find("godwit-files", path, sizeof(path), &e) < 0)
 		return;
-	l->files = spawn_helper(argv, false, NULL, &e);
+	l->files = spawn_helper(argv, false, nullptr, &e);
 	if (l->files < 0)
 		log_warn("%s", e.text);
 }

@@ -9,8 +9,8 @@
 
 #include "launcher.h"
 
-/* Its pid, or -errno. z: of its program; NULL: it is executed, and becomes a user. group: the file by which it enters a
- * control group, or NULL. connection: of an opener; else -1. */
+/* Its pid, or -errno. z: of its program; nullptr: it is executed, and becomes a user. group: the file by which it
+ * enters a control group, or nullptr. connection: of an opener; else -1. */
 pid_t children_start(struct launcher *l, char *const argv[], struct zygote *z, const char *group, int connection,
 		     struct err *e);
 /* Starts godwit-files, if there is to be a tree; arg: the launcher. */

@@ -30,7 +30,7 @@ static bool has_word(const char *list, const char *word)
 	return false;
 }
 
-/* Where the hierarchy is mounted that has the controller (v1), or, for NULL, the unified one. */
+/* Where the hierarchy is mounted that has the controller (v1), or, for nullptr, the unified one. */
 static bool mounted(const char *mounts, const char *controller, char *dir, size_t cap)
 {
 	char at[256], type[32], options[512];
@@ -53,8 +53,8 @@ int group_place(struct group *g, const char *controller, const char *name, const
 	int n;
 
 	*g = (struct group){.v2 = !mounted(mounts, controller, mount, sizeof(mount))};
-	if ((g->v2 && !mounted(mounts, NULL, mount, sizeof(mount))) ||
-	    !cgroup_path(cgroup, g->v2 ? NULL : controller, path, sizeof(path)))
+	if ((g->v2 && !mounted(mounts, nullptr, mount, sizeof(mount))) ||
+	    !cgroup_path(cgroup, g->v2 ? nullptr : controller, path, sizeof(path)))
 		return err_set(e, -ENOTSUP, "this machine has no control group for %s", controller);
 	base = strrchr(path, '/');
 	g->unit = g->v2 && unit;
@@ -83,7 +83,7 @@ static bool is_unit_there(const struct group *g)
 
 int group_find(struct group *g, const char *controller, const char *name, const char *run, struct err *e)
 {
-	_cleanup_free_ char *mounts = NULL, *cgroup = cgroup_read(0);
+	_cleanup_free_ char *mounts = nullptr, *cgroup = cgroup_read(0);
 	char tag[24] = "";
 	struct stat st;
 
@@ -91,7 +91,7 @@ int group_find(struct group *g, const char *controller, const char *name, const 
 	/* One launcher must not remove the empty group into which another is about to put a helper. */
 	if (strcmp(run, RUN_DIR) != 0 && stat(run, &st) == 0)
 		(void)snprintf(tag, sizeof(tag), "-%llx", (unsigned long long)st.st_ino);
-	if (file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) < 0 || !cgroup)
+	if (file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, nullptr) < 0 || !cgroup)
 		return err_set(e, -EIO, "the launcher's control group cannot be found out");
 	if (group_place(g, controller, name, tag, true, mounts, cgroup, e) < 0)
 		return e->code;
@@ -102,8 +102,8 @@ bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char
 {
 	char mount[256], path[256], *base;
 
-	if (mounted(mounts, "memory", mount, sizeof(mount)) || !mounted(mounts, NULL, mount, sizeof(mount)) ||
-	    !cgroup_path(cgroup, NULL, path, sizeof(path)))
+	if (mounted(mounts, "memory", mount, sizeof(mount)) || !mounted(mounts, nullptr, mount, sizeof(mount)) ||
+	    !cgroup_path(cgroup, nullptr, path, sizeof(path)))
 		return false;
 	base = strrchr(path, '/');
 	*base++ = '\0';
@@ -113,9 +113,9 @@ bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char
 
 bool group_find_helpers(char *procs, size_t cap)
 {
-	_cleanup_free_ char *mounts = NULL, *cgroup = cgroup_read(0);
+	_cleanup_free_ char *mounts = nullptr, *cgroup = cgroup_read(0);
 
-	return file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, NULL) >= 0 &&
+	return file_read_all("/proc/self/mounts", TEXT_MAX, &mounts, nullptr) >= 0 &&
 	       group_place_helpers(procs, cap, mounts, cgroup);
 }
 

@@ -44,7 +44,7 @@ int main(int argc, char **argv)
 		    stderr, "usage: godwit-hook USER UID PROGRAM EVENT [NAME=VALUE...] (started by godwit-launcher)\n");
 		return 2;
 	}
-	r = user_become(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
+	r = user_become(argv[1], (uid_t)strtoul(argv[2], nullptr, 10));
 	for (int i = 5; r == 0 && i < argc; i++)
 		r = putenv(argv[i]) ? -errno : 0;
 	if (r < 0) {
@@ -58,7 +58,7 @@ int main(int argc, char **argv)
 	pid = fork();
 	if (pid == 0) {
 		(void)setpgid(0, 0);
-		(void)execl(argv[3], argv[3], argv[4], (char *)NULL);
+		(void)execl(argv[3], argv[3], argv[4], (char *)nullptr);
 		log_error("%s cannot be executed: %s", argv[3], strerror(errno));
 		_exit(127);
 	}

@@ -57,7 +57,7 @@ static unsigned bits_of(enum kind kind, mode_t mode)
 /* The mode of the link itself says for what the descriptor is open, without asking the file system of its target. */
 static unsigned others_of(int64_t pid)
 {
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	unsigned left = DESCRIPTORS_MAX, others = 0;
 	const struct dirent *ent;
 	char path[40], target[64];

@@ -32,7 +32,7 @@ struct launcher {
 	struct group jobs; /* of guests that have a limit at home */
 	struct patience patience; /* with those who wait for memory in it */
 	struct loop_watch *sweep; /* timer: groups are to be removed */
-	const char *tree; /* where the files of all nodes are to be; NULL: nowhere, and no godwit-files */
+	const char *tree; /* where the files of all nodes are to be; nullptr: nowhere, and no godwit-files */
 	pid_t files; /* godwit-files, which is started again when it has ended */
 	pid_t gate; /* godwit-gate, which is started again when it has been killed */
 	unsigned sweeps; /* how often that is tried yet */

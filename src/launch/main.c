@@ -89,7 +89,7 @@ static void client_event(void *arg, int fd, uint32_t events)
 static void accept_client(void *arg, int fd, uint32_t events)
 {
 	struct launcher *l = arg;
-	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	struct client *c;
 	pid_t pid;
 	uid_t uid;
@@ -231,7 +231,7 @@ static const char help[] =
 int main(int argc, char **argv)
 {
 	struct launcher l = {.fd = -1, .patience.fd = -1, .who = EXEC_USERS};
-	const char *user = NULL, *dir = NULL;
+	const char *user = nullptr, *dir = nullptr;
 	struct err e = {0};
 	int i, r;
 

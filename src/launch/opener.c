@@ -109,7 +109,7 @@ int main(int argc, char **argv)
 		log_info("guests of %s get no direct files: %s", argv[1], e.text);
 		return 1;
 	}
-	r = user_become(argv[1], (uid_t)strtoul(argv[2], NULL, 10));
+	r = user_become(argv[1], (uid_t)strtoul(argv[2], nullptr, 10));
 	if (r < 0) {
 		log_info("guests of %s get no direct files: %s", argv[1],
 			 r == -ENOENT ? "this node has no user of that name and id" : strerror(-r));

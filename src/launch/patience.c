@@ -16,7 +16,7 @@ static void look(void *arg)
 {
 	struct patience *p = arg;
 
-	p->timer = NULL;
+	p->timer = nullptr;
 	if (!memory_stuck(p->group)) {
 		if (p->seen >= PATIENCE_NS / LOOK_NS && memory_sleep(p->group, true) < 0)
 			log_warn("guests beyond their limit are killed from now on");
@@ -47,7 +47,7 @@ void patience_begin(struct patience *p, struct loop *loop, const struct group *g
 	if (p->fd >= 0 || g->v2 || !g->dir[0])
 		return;
 	*p = (struct patience){.loop = loop, .group = g, .fd = memory_events(g)};
-	p->watch = p->fd < 0 ? NULL : loop_add_fd(loop, p->fd, EPOLLIN, on_event, p);
+	p->watch = p->fd < 0 ? nullptr : loop_add_fd(loop, p->fd, EPOLLIN, on_event, p);
 	if (!p->watch || memory_sleep(g, true) < 0) {
 		log_warn("guests beyond their limit are killed: nobody can watch their control group");
 		patience_end(p);

@@ -126,7 +126,7 @@ static int each_group(const struct group *before, const char *prefix, int (*fn)(
 {
 	const char *base = strrchr(before->dir, '/');
 	struct group g = {.v2 = before->v2};
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	const struct dirent *entry;
 	char start[sizeof(g.dir)];
 	int above, r = 0, k;
@@ -190,7 +190,7 @@ int quotas_change_job(const struct group *all, const char *job, uint32_t cpu_mil
 
 static int sweep(const struct group *g, const void *arg)
 {
-	(void)each_group(g, "", sweep, NULL);
+	(void)each_group(g, "", sweep, nullptr);
 	return group_remove(g) < 0 ? -EBUSY : 0;
 }
 
@@ -201,6 +201,6 @@ int quotas_sweep(const struct group *all)
 	int r = 0;
 
 	for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-		r = each_group(&top, kinds[i], sweep, NULL) < 0 ? -EBUSY : r;
+		r = each_group(&top, kinds[i], sweep, nullptr) < 0 ? -EBUSY : r;
 	return r;
 }

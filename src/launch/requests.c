@@ -45,12 +45,12 @@ static int check_shepherd(struct client *c, const struct order *o, struct err *e
 static pid_t do_shepherd(struct client *c, const struct order *o, struct err *e)
 {
 	char path[320], pid[24], arg_run[] = "--run", arg_pid[] = "--pid";
-	char *argv[] = {path, arg_run, c->launcher->run, arg_pid, pid, NULL};
+	char *argv[] = {path, arg_run, c->launcher->run, arg_pid, pid, nullptr};
 
 	(void)snprintf(pid, sizeof(pid), "%" PRId64, o->pid);
 	return spawn_find("godwit-shepherd", path, sizeof(path), e) < 0
 		   ? e->code
-		   : start_helper(c->launcher, argv, &c->launcher->shepherds, NULL, e);
+		   : start_helper(c->launcher, argv, &c->launcher->shepherds, nullptr, e);
 }
 
 static int decode_agent(struct order *o, const uint8_t *body, size_t n)
@@ -68,26 +68,26 @@ static int check_agent(struct client *c, const struct order *o, struct err *e)
 	return o->mig ? check_rights(ROLE_AGENT, e) : err_set(e, -EINVAL, "an agent needs the number of its move");
 }
 
-/* The file by which an agent enters the group, NULL: there is none. A guest without a bound is better than no guest:
+/* The file by which an agent enters the group, nullptr: there is none. A guest without a bound is better than no guest:
  * the daemon watches its memory all the same, and godwit doctor says that there is no bound. */
 static const char *guests_group(struct launcher *l, uint64_t bytes, char *procs, size_t cap)
 {
 	struct err e = {0};
 
 	if (!l->memory.dir[0])
-		return NULL;
+		return nullptr;
 	if (memory_make(&l->memory, bytes, l->user, procs, cap, &e) == 0) {
 		patience_begin(&l->patience, l->loop, &l->memory);
 		return procs;
 	}
 	log_some(LOG_WARN_, "the memory of guests has no bound: %s", e.text);
-	return e.code == -ENOTSUP ? procs : NULL; /* limits of the groups above still hold */
+	return e.code == -ENOTSUP ? procs : nullptr; /* limits of the groups above still hold */
 }
 
 static pid_t do_agent(struct client *c, const struct order *o, struct err *e)
 {
 	char path[320], mig[24], procs[600], arg_run[] = "--run", arg_mig[] = "--mig";
-	char *argv[] = {path, arg_run, c->launcher->run, arg_mig, mig, NULL};
+	char *argv[] = {path, arg_run, c->launcher->run, arg_mig, mig, nullptr};
 
 	(void)snprintf(mig, sizeof(mig), "%" PRIu64, o->mig);
 	if (spawn_find("godwit-agent", path, sizeof(path), e) < 0)
@@ -116,15 +116,16 @@ static pid_t do_executor(struct client *c, const struct order *o, struct err *e)
 {
 	char path[320], session[24], uid[16], user[65], arg_run[] = "--run", arg_session[] = "--session";
 	char arg_uid[] = "--uid", arg_user[] = "--user";
-	char *argv[] = {path, arg_run, c->launcher->run, arg_session, session, arg_uid, uid, arg_user, user, NULL};
+	char *argv[] = {path, arg_run, c->launcher->run, arg_session, session, arg_uid, uid, arg_user, user, nullptr};
 	struct err why = {0};
 	pid_t pid;
 
 	(void)snprintf(session, sizeof(session), "%" PRIu64, o->session);
 	(void)snprintf(uid, sizeof(uid), "%u", o->uid);
 	memcpy(user, o->user, sizeof(user));
-	pid = spawn_find("godwit-executor", path, sizeof(path), e) < 0 ? e->code
-								       : start_helper(c->launcher, argv, NULL, NULL, e);
+	pid = spawn_find("godwit-executor", path, sizeof(path), e) < 0
+		  ? e->code
+		  : start_helper(c->launcher, argv, nullptr, nullptr, e);
 	/* Only now, so that its start does not have to wait for what the user runs already. */
 	if (pid > 0 && c->launcher->commands.dir[0] && shares_enter(&c->launcher->commands, o->uid, pid, &why) < 0)
 		log_some(LOG_WARN_, "users of other nodes do not share the processors equally: %s", why.text);
@@ -145,7 +146,7 @@ static int decode_opener(struct order *o, const uint8_t *body, size_t n)
 static pid_t do_opener(struct client *c, const struct order *o, struct err *e)
 {
 	char path[320], uid[16], user[65];
-	char *argv[] = {path, user, uid, NULL};
+	char *argv[] = {path, user, uid, nullptr};
 
 	if (o->fd < 0)
 		return err_set(e, -EINVAL, "an opener needs the connection to its agent");
@@ -153,7 +154,7 @@ static pid_t do_opener(struct client *c, const struct order *o, struct err *e)
 	memcpy(user, o->user, sizeof(user));
 	return spawn_find("godwit-opener", path, sizeof(path), e) < 0
 		   ? e->code
-		   : children_start(c->launcher, argv, NULL, NULL, o->fd, e);
+		   : children_start(c->launcher, argv, nullptr, nullptr, o->fd, e);
 }
 
 static int decode_hook(struct order *o, const uint8_t *body, size_t n)
@@ -195,8 +196,9 @@ static pid_t do_hook(struct client *c, const struct order *o, struct err *e)
 		argv[5 + n] = values[n];
 		n++;
 	}
-	return spawn_find("godwit-hook", path, sizeof(path), e) < 0 ? e->code
-								    : start_helper(c->launcher, argv, NULL, NULL, e);
+	return spawn_find("godwit-hook", path, sizeof(path), e) < 0
+		   ? e->code
+		   : start_helper(c->launcher, argv, nullptr, nullptr, e);
 }
 
 static int decode_kill(struct order *o, const uint8_t *body, size_t n)

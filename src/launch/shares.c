@@ -37,7 +37,7 @@ static bool is_users(const char *name, const char *all)
 int shares_sweep(const struct group *all)
 {
 	const char *base = strrchr(all->dir, '/');
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	struct group g = {.v2 = all->v2};
 	const struct dirent *entry;
 	int r = 0;

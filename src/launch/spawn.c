@@ -69,7 +69,7 @@ int spawn_find(const char *name, char *buf, size_t cap, struct err *e)
 		   : 0;
 }
 
-/* Fills env (NULL at its end) from what may pass. text holds the strings. */
+/* Fills env (nullptr at its end) from what may pass. text holds the strings. */
 static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap, bool zygote)
 {
 	static const char *const names[] = {
@@ -89,7 +89,7 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 	if (ordinary.differs)
 		env[n++] = ordinary.variable;
 	n += env_pick(env + n, text, cap, names, ARRAY_SIZE(names));
-	env[n] = NULL;
+	env[n] = nullptr;
 }
 
 /* Shepherds and agents can never have more than these, whatever they execute. */
@@ -130,15 +130,15 @@ static void leave_room_for_stacks(void)
 
 	(void)setsid();
 	if (kind == HELPER || kind == OPENER)
-		prompt_raise(0, NULL);
+		prompt_raise(0, nullptr);
 	if (kind != USERS)
 		bound_rights(basename(argv[0]));
 	if (kind != USERS && !strcmp(basename(argv[0]), "godwit-agent"))
 		leave_room_for_stacks();
 	for (sig = 1; sig < NSIG; sig++)
-		(void)sigaction(sig, &sa, NULL);
+		(void)sigaction(sig, &sa, nullptr);
 	(void)sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	(void)sigprocmask(SIG_SETMASK, &none, nullptr);
 	fd = open("/dev/null", O_RDWR);
 	if (fd >= 0 && pipe_fd > 2) {
 		(void)dup2(in >= 0 ? in : fd, 0);
@@ -202,7 +202,7 @@ pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err
 
 pid_t spawn_connected(char *const argv[], int connection, struct err *e)
 {
-	return spawn(argv, OPENER, NULL, connection, e);
+	return spawn(argv, OPENER, nullptr, connection, e);
 }
 
 /* ---- by a zygote ------------------------------------------------------------------------------------------------ */
@@ -231,7 +231,7 @@ static void zygote_look(struct zygote *z, const char *path)
 static int zygote_start(struct zygote *z, char *path, struct err *e)
 {
 	char word[] = ZYGOTE_WORD, room[ROOM + 1];
-	char *argv[] = {path, word, room, NULL};
+	char *argv[] = {path, word, room, nullptr};
 	int pair[2];
 	pid_t pid;
 
@@ -239,7 +239,7 @@ static int zygote_start(struct zygote *z, char *path, struct err *e)
 	room[ROOM] = '\0';
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return err_set(e, -errno, "no socket: %s", strerror(errno));
-	pid = spawn(argv, ZYGOTE, NULL, pair[1], e);
+	pid = spawn(argv, ZYGOTE, nullptr, pair[1], e);
 	(void)close(pair[1]);
 	z->begun_ns = clock_mono_ns();
 	if (pid > 0)
@@ -257,7 +257,7 @@ static pid_t zygote_ask(const struct zygote *z, char *const argv[], const char *
 	size_t n = 0, len;
 	int r;
 
-	for (; group || *argv; group = NULL) {
+	for (; group || *argv; group = nullptr) {
 		const char *word = group ? group : *argv++;
 
 		len = strlen(word) + 1;

@@ -20,8 +20,8 @@ int spawn_protect(void) _must_check_;
 /* argv[0] is the path; users: it becomes a user, whose commands have the rights that they have after a login. Any other
  * can never have more than shepherds and agents need, and as a process stands still until it is ready, it does not wait
  * its turn among those that have kept the node busy even for its start (base/prompt.h). group: the file by which it
- * first enters a control group; NULL: that of the helpers, if there is one (group.h). Returns the pid, or -errno with
- * e; no child is left behind then. */
+ * first enters a control group; nullptr: that of the helpers, if there is one (group.h). Returns the pid, or -errno
+ * with e; no child is left behind then. */
 pid_t spawn_helper(char *const argv[], bool users, const char *group, struct err *e) _must_check_;
 /* An opener, with the connection as its descriptor 0. */
 pid_t spawn_connected(char *const argv[], int connection, struct err *e) _must_check_;

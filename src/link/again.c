@@ -86,7 +86,7 @@ struct again {
 	char address[LINK_NAME_MAX + 1]; /* "": not known */
 	uint16_t port;
 	int dial; /* is being connected; -1: none */
-	struct link *fresh; /* is shaking hands; NULL: none */
+	struct link *fresh; /* is shaking hands; nullptr: none */
 	bool said; /* LINK_AGAIN, on that one */
 };
 
@@ -180,7 +180,7 @@ static bool drain(struct link *l)
 	else if (p && l->socket.ended && !l->socket.error && !l->socket.reset)
 		err_set(&l->error, -ECONNRESET, "receiving: the connection ended without a goodbye");
 	else
-		p = NULL;
+		p = nullptr;
 	ERR_clear_error();
 	return p;
 }
@@ -231,7 +231,7 @@ static void forget_daemon(struct again *g)
 static void ask(struct link *l, uint64_t now)
 {
 	struct again *g = l->again;
-	struct wire_helper_again m = {.link_id = strtoull(l->identity, NULL, 16), .node = wire_str(g->node)};
+	struct wire_helper_again m = {.link_id = strtoull(l->identity, nullptr, 16), .node = wire_str(g->node)};
 	_cleanup_(buf_release) struct buf b = {0};
 	char path[200];
 
@@ -240,7 +240,7 @@ static void ask(struct link *l, uint64_t now)
 	g->asked_ns = now;
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", g->way.run_dir);
 	if (g->daemon < 0)
-		g->daemon = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+		g->daemon = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 	buf_init(&b, MESSAGE_MAX);
 	if (g->daemon < 0 || wire_helper_again_encode(&m, &b) < 0 ||
 	    sock_send_fd(g->daemon, buf_head(&b), b.len, -1) < 0)
@@ -263,7 +263,7 @@ static void begin_attempt(struct link *l, int fd, bool came)
 	struct again *g = l->again;
 
 	g->said = false;
-	if (link_new_psk(&g->fresh, fd, came, l->identity, g->secret, sizeof(g->secret), NULL) < 0)
+	if (link_new_psk(&g->fresh, fd, came, l->identity, g->secret, sizeof(g->secret), nullptr) < 0)
 		(void)close(fd);
 	else
 		link_set_accept(g->fresh, wire_type_from(WIRE_LINK_AGAIN)); /* no other frame is read from it */
@@ -317,7 +317,7 @@ static void take_address(struct again *g, const struct wire_helper_where *m)
 const char *link_found_at(const struct link *l, uint16_t *ret_port)
 {
 	if (!l->again || !l->again->address[0])
-		return NULL;
+		return nullptr;
 	*ret_port = l->again->port;
 	return l->again->address;
 }
@@ -368,7 +368,7 @@ static int connected(struct link *l)
 {
 	struct again *g = l->again;
 	struct wire_preamble p = {
-	    .version = WIRE_PROTOCOL, .kind = WIRE_KIND_LINK, .id = strtoull(l->identity, NULL, 16)};
+	    .version = WIRE_PROTOCOL, .kind = WIRE_KIND_LINK, .id = strtoull(l->identity, nullptr, 16)};
 	uint8_t bytes[WIRE_PREAMBLE_SIZE];
 	int r = sock_wait(g->dial, POLLOUT, 0), error = 0;
 	socklen_t len = sizeof(error);
@@ -394,7 +394,7 @@ static int say(struct link *l)
 	m.received = l->received;
 	r = wire_link_again_encode(&m, link_out(g->fresh));
 	if (r == 0)
-		r = link_flush(g->fresh, NULL);
+		r = link_flush(g->fresh, nullptr);
 	g->said = r == 0;
 	return r == -EAGAIN ? -ETIMEDOUT : r; /* it is the first message: there is room for it */
 }
@@ -450,12 +450,12 @@ static int shake_hands(struct link *l)
 	struct wire_link_again m;
 	struct wire_header h;
 	const uint8_t *body;
-	int r = link_handshake(g->fresh, NULL);
+	int r = link_handshake(g->fresh, nullptr);
 
 	if (r == 0 && g->way.guest && !g->said)
 		r = say(l);
 	if (r == 0)
-		r = link_recv(g->fresh, &h, &body, NULL);
+		r = link_recv(g->fresh, &h, &body, nullptr);
 	if (r <= 0)
 		return r < 0 ? r : -EAGAIN;
 	if (h.type != WIRE_LINK_AGAIN || wire_link_again_decode(&m, body, h.length) < 0)
@@ -659,11 +659,11 @@ bool again_step(struct link *l)
 int link_last(struct link *l, const struct link_way *way, struct err *e)
 {
 	static const char label[] = "EXPORTER-godwit-link-again";
-	struct again *g = l->again ? NULL : calloc(1, sizeof(*g));
+	struct again *g = l->again ? nullptr : calloc(1, sizeof(*g));
 
 	if (l->again)
 		return 0;
-	if (!g || SSL_export_keying_material(l->ssl, g->secret, sizeof(g->secret), label, sizeof(label) - 1, NULL, 0,
+	if (!g || SSL_export_keying_material(l->ssl, g->secret, sizeof(g->secret), label, sizeof(label) - 1, nullptr, 0,
 					     0) != 1) {
 		free(g);
 		ERR_clear_error();

@@ -15,11 +15,11 @@ static bool compute_sum(const struct iovec *parts, size_t n, struct checksum *c)
 {
 	static const uint8_t iv[12];
 	EVP_CIPHER_CTX *gcm = EVP_CIPHER_CTX_new();
-	bool ok = gcm && EVP_EncryptInit_ex(gcm, EVP_aes_128_gcm(), NULL, c->key, iv) == 1;
+	bool ok = gcm && EVP_EncryptInit_ex(gcm, EVP_aes_128_gcm(), nullptr, c->key, iv) == 1;
 	int len;
 
 	for (const struct iovec *p = parts; ok && p < parts + n; p++)
-		ok = p->iov_len <= INT_MAX && EVP_EncryptUpdate(gcm, NULL, &len, p->iov_base, (int)p->iov_len) == 1;
+		ok = p->iov_len <= INT_MAX && EVP_EncryptUpdate(gcm, nullptr, &len, p->iov_base, (int)p->iov_len) == 1;
 	ok = ok && EVP_EncryptFinal_ex(gcm, c->sum, &len) == 1 &&
 	     EVP_CIPHER_CTX_ctrl(gcm, EVP_CTRL_AEAD_GET_TAG, sizeof(c->sum), c->sum) == 1;
 	EVP_CIPHER_CTX_free(gcm);

@@ -34,7 +34,7 @@ void link_offer_compression(struct link *l, const char *run_dir)
 	struct stat st;
 
 	(void)snprintf(path, sizeof(path), "%s/" LINK_COMPRESS_FILE, run_dir);
-	l->compression = stat(path, &st) == 0 && st.st_size ? calloc(1, sizeof(*l->compression)) : NULL;
+	l->compression = stat(path, &st) == 0 && st.st_size ? calloc(1, sizeof(*l->compression)) : nullptr;
 	if (l->compression && !SSL_is_server(l->ssl))
 		(void)SSL_set_alpn_protos(l->ssl, protocol, sizeof(protocol) - 1);
 }

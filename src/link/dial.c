@@ -43,7 +43,7 @@ void dial_abandon(struct dial *d)
 {
 	if (!d)
 		return;
-	d->watch = d->deadline = NULL;
+	d->watch = d->deadline = nullptr;
 	link_forget(take_ptr(d->link));
 	dial_forget(d);
 }
@@ -62,9 +62,9 @@ static void late(void *arg)
 	struct dial *d = arg;
 	struct err e = {0};
 
-	d->deadline = NULL;
+	d->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s does not answer", d->node);
-	finish(d, NULL, &e);
+	finish(d, nullptr, &e);
 }
 
 static int begin_tls(struct dial *d, struct err *e)
@@ -111,7 +111,7 @@ static void event(void *arg, int fd, uint32_t events)
 		return;
 	}
 	e.reason = r < 0 ? REASON_NODE_UNREACHABLE : 0;
-	finish(d, r < 0 ? NULL : take_ptr(d->link), &e);
+	finish(d, r < 0 ? nullptr : take_ptr(d->link), &e);
 }
 
 struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, void *arg, struct err *e)
@@ -120,19 +120,19 @@ struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, v
 
 	if (to->psk.len < LINK_PSK_MIN || to->psk.len > LINK_PSK_MAX) {
 		(void)err_set(e, -EINVAL, "the key for the link to %s has a wrong length", to->node);
-		return NULL;
+		return nullptr;
 	}
 	d = calloc(1, sizeof(*d));
 	if (!d) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	*d = (struct dial){
 	    .run_dir = to->run_dir, .link_id = to->link_id, .psk_len = to->psk.len, .fn = fn, .arg = arg};
 	memcpy(d->psk, to->psk.data, to->psk.len);
 	(void)snprintf(d->node, sizeof(d->node), "%s", to->node);
 	d->fd = sock_start_tcp(to->address, to->port, e);
-	d->watch = d->fd < 0 ? NULL : loop_add_fd(loop, d->fd, EPOLLOUT, event, d);
+	d->watch = d->fd < 0 ? nullptr : loop_add_fd(loop, d->fd, EPOLLOUT, event, d);
 	d->deadline = loop_add_timer(loop, to->deadline_ns, late, d);
 	if (d->watch && d->deadline)
 		return d;
@@ -140,5 +140,5 @@ struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, v
 		(void)err_set(e, -ENOMEM, "out of memory");
 	e->reason = REASON_NODE_UNREACHABLE;
 	dial_forget(d);
-	return NULL;
+	return nullptr;
 }

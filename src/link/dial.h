@@ -22,12 +22,12 @@ struct dial_to {
 	const char *run_dir; /* of this node; must outlive the dial */
 };
 
-/* l is the caller's, with its handshake done; or NULL, and e says why. The dial is gone by then. */
+/* l is the caller's, with its handshake done; or nullptr, and e says why. The dial is gone by then. */
 typedef void (*dial_fn)(void *arg, struct link *l, const struct err *e);
 
-/* Copies what it needs of `to`. NULL with e: fn is not called. */
+/* Copies what it needs of `to`. nullptr with e: fn is not called. */
 struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, void *arg, struct err *e) _must_check_;
-void dial_forget(struct dial *d); /* NULL is legal */
+void dial_forget(struct dial *d); /* nullptr is legal */
 void dial_abandon(struct dial *d); /* the same in a process that has only inherited it, and not its loop */
 
 #endif

@@ -15,7 +15,7 @@ struct recording; /* file.c */
 
 struct compression {
 	struct worth worth;
-	struct ZSTD_CCtx_s *compressor; /* NULL while it is not in use */
+	struct ZSTD_CCtx_s *compressor; /* nullptr while it is not in use */
 	struct ZSTD_DCtx_s *expander;
 	size_t left; /* bytes at the head of `out`: the rest of the frame that goes in parts */
 	struct buf frame; /* the one that is being put together */
@@ -31,7 +31,7 @@ enum link_state { /* of the connection, where the link may outlive it */
 };
 
 struct link {
-	SSL *ssl; /* NULL with a file */
+	SSL *ssl; /* nullptr with a file */
 	enum { LINK_NO_FILE, LINK_RECORDS, LINK_REPLAYS } file;
 	struct recording *recording; /* of a file; it owns the descriptor */
 	struct socket_bio socket;
@@ -44,7 +44,7 @@ struct link {
 	struct buf in, out;
 	struct buf first; /* goes before `out`, and as it is: a compressed part, or what a connection has lost */
 	size_t plain; /* bytes at the head of `out` that go as they are */
-	struct compression *compression; /* NULL: the ends have not agreed on it */
+	struct compression *compression; /* nullptr: the ends have not agreed on it */
 	size_t given; /* bytes at the head of `in` that the last link_recv() gave out */
 	struct wire_header head; /* of the frame at the head of `in` */
 	bool head_known;
@@ -59,7 +59,7 @@ struct link {
 	char identity[LINK_IDENTITY_MAX + 1];
 	uint8_t psk[LINK_PSK_MAX];
 	size_t psk_len; /* 0: certificates, or wiped */
-	struct again *again; /* NULL: it ends with its connection */
+	struct again *again; /* nullptr: it ends with its connection */
 };
 
 int link_fail(struct link *l, struct err *e); /* ends it with l->error, and returns that */

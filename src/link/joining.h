@@ -13,7 +13,7 @@
  * may have used up the token. */
 #define JOINING_NS (30 * NSEC_PER_SEC)
 
-/* The link of the token with that id. secret NULL: the one between daemon and courier, which guards nothing. */
+/* The link of the token with that id. secret nullptr: the one between daemon and courier, which guards nothing. */
 static inline int link_new_joining(struct link **ret, int fd, bool member, uint64_t id, const uint8_t *secret,
 				   struct err *e)
 {

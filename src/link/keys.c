@@ -39,7 +39,7 @@ static void wipe(char **s)
 	if (*s)
 		OPENSSL_cleanse(*s, strlen(*s));
 	free(*s);
-	*s = NULL;
+	*s = nullptr;
 }
 
 void keys_pair_release(struct keys_pair *p)
@@ -63,7 +63,7 @@ static char *bio_text(BIO *b)
 	char *p;
 	long n = BIO_get_mem_data(b, &p);
 
-	return n > 0 ? strndup(p, (size_t)n) : NULL;
+	return n > 0 ? strndup(p, (size_t)n) : nullptr;
 }
 
 static int write_pair(struct keys_pair *ret, X509 *x, EVP_PKEY *k)
@@ -72,7 +72,7 @@ static int write_pair(struct keys_pair *ret, X509 *x, EVP_PKEY *k)
 	_cleanup_(keys_pair_release) struct keys_pair p = {0};
 
 	if (!bx || !bk || PEM_write_bio_X509(bx, x) != 1 ||
-	    PEM_write_bio_PKCS8PrivateKey(bk, k, NULL, NULL, 0, NULL, NULL) != 1)
+	    PEM_write_bio_PKCS8PrivateKey(bk, k, nullptr, nullptr, 0, nullptr, nullptr) != 1)
 		return -ENOMEM;
 	p.cert = bio_text(bx);
 	p.key = bio_text(bk);
@@ -87,7 +87,7 @@ static int write_pair(struct keys_pair *ret, X509 *x, EVP_PKEY *k)
 
 static bool add_extension(X509 *x, int nid, const char *value)
 {
-	X509_EXTENSION *ext = X509V3_EXT_conf_nid(NULL, NULL, nid, value);
+	X509_EXTENSION *ext = X509V3_EXT_conf_nid(nullptr, nullptr, nid, value);
 	bool ok = ext && X509_add_ext(x, ext, -1) == 1;
 
 	X509_EXTENSION_free(ext);
@@ -102,18 +102,18 @@ static bool set_serial(X509 *x)
 	       ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), (n >> 1) | 1) == 1;
 }
 
-/* A certificate for k, unsigned yet; its issuer is that of `issuer`, or itself when NULL. */
+/* A certificate for k, unsigned yet; its issuer is that of `issuer`, or itself when nullptr. */
 static X509 *new_cert(EVP_PKEY *k, const char *name, X509 *issuer)
 {
 	_cleanup_x509_ X509 *x = X509_new();
-	X509_NAME *subject = x ? X509_get_subject_name(x) : NULL;
+	X509_NAME *subject = x ? X509_get_subject_name(x) : nullptr;
 
 	if (!x || X509_set_version(x, X509_VERSION_3) != 1 || !set_serial(x) || X509_set_pubkey(x, k) != 1 ||
 	    ASN1_TIME_set_string_X509(X509_getm_notBefore(x), VALID_FROM) != 1 ||
 	    ASN1_TIME_set_string_X509(X509_getm_notAfter(x), VALID_TO) != 1 ||
 	    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0) != 1 ||
 	    X509_set_issuer_name(x, issuer ? X509_get_subject_name(issuer) : subject) != 1)
-		return NULL;
+		return nullptr;
 	return take_ptr(x);
 }
 
@@ -128,8 +128,8 @@ static int no_memory(struct err *e, const char *what)
 
 int keys_make_cluster(struct keys_pair *ret, struct err *e)
 {
-	_cleanup_pkey_ EVP_PKEY *k = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-	_cleanup_x509_ X509 *x = NULL;
+	_cleanup_pkey_ EVP_PKEY *k = EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519");
+	_cleanup_x509_ X509 *x = nullptr;
 	char name[40];
 	uint64_t id;
 
@@ -137,9 +137,9 @@ int keys_make_cluster(struct keys_pair *ret, struct err *e)
 	if (!k || RAND_bytes((unsigned char *)&id, sizeof(id)) != 1)
 		return no_memory(e, "the cluster's key");
 	(void)snprintf(name, sizeof(name), "godwit cluster %016llx", (unsigned long long)id);
-	x = new_cert(k, name, NULL);
+	x = new_cert(k, name, nullptr);
 	if (!x || !add_extension(x, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
-	    !add_extension(x, NID_key_usage, "critical,keyCertSign") || !X509_sign(x, k, NULL) ||
+	    !add_extension(x, NID_key_usage, "critical,keyCertSign") || !X509_sign(x, k, nullptr) ||
 	    write_pair(ret, x, k) < 0)
 		return no_memory(e, "the cluster's certificate");
 	return 0;
@@ -158,8 +158,8 @@ static bool name_ok(const char *name)
 
 int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char *name, struct err *e)
 {
-	_cleanup_x509_ X509 *issuer = tls_read_cert(ca->cert), *x = NULL;
-	_cleanup_pkey_ EVP_PKEY *ca_key = tls_read_key(ca->key), *k = NULL;
+	_cleanup_x509_ X509 *issuer = tls_read_cert(ca->cert), *x = nullptr;
+	_cleanup_pkey_ EVP_PKEY *ca_key = tls_read_key(ca->key), *k = nullptr;
 
 	if (!name_ok(name))
 		return err_set(e, -EINVAL, "a node's name has 1 to %d visible ASCII characters", LINK_NAME_MAX);
@@ -167,11 +167,11 @@ int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char
 		ERR_clear_error();
 		return err_set(e, -EINVAL, "these are not the certificate and key of a cluster");
 	}
-	k = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
-	x = k ? new_cert(k, name, issuer) : NULL;
+	k = EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519");
+	x = k ? new_cert(k, name, issuer) : nullptr;
 	if (!x || !add_extension(x, NID_basic_constraints, "critical,CA:FALSE") ||
 	    !add_extension(x, NID_key_usage, "critical,digitalSignature") ||
-	    !add_extension(x, NID_ext_key_usage, "serverAuth,clientAuth") || !X509_sign(x, ca_key, NULL) ||
+	    !add_extension(x, NID_ext_key_usage, "serverAuth,clientAuth") || !X509_sign(x, ca_key, nullptr) ||
 	    write_pair(ret, x, k) < 0)
 		return no_memory(e, "the node's certificate");
 	return 0;
@@ -180,10 +180,10 @@ int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char
 int keys_fingerprint_of(const char *ca_cert, char ret[KEYS_FINGERPRINT_SIZE], struct err *e)
 {
 	_cleanup_x509_ X509 *x = tls_read_cert(ca_cert);
-	unsigned char *der = NULL, hash[EVP_MAX_MD_SIZE];
+	unsigned char *der = nullptr, hash[EVP_MAX_MD_SIZE];
 	int n = x ? i2d_X509_PUBKEY(X509_get_X509_PUBKEY(x), &der) : -1;
 	unsigned hash_len = 0;
-	int ok = n > 0 && EVP_Digest(der, (size_t)n, hash, &hash_len, EVP_sha256(), NULL) == 1;
+	int ok = n > 0 && EVP_Digest(der, (size_t)n, hash, &hash_len, EVP_sha256(), nullptr) == 1;
 
 	OPENSSL_free(der);
 	ERR_clear_error();

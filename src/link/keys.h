@@ -61,10 +61,10 @@ int keys_init(const char *dir, const char *name, struct err *e) _must_check_;
 int keys_join(const char *dir, const struct keys_pair *ca, const char *name, struct err *e) _must_check_;
 /* Removes the four files; those that are not there are no error. */
 int keys_forget(const char *dir, struct err *e) _must_check_;
-void keys_free(struct keys *k); /* NULL is legal */
+void keys_free(struct keys *k); /* nullptr is legal */
 
 const char *keys_fingerprint(const struct keys *k); /* of the cluster, as keys_fingerprint_of() */
-const struct keys_pair *keys_cluster(const struct keys *k); /* after keys_load_public(), its key is NULL */
+const struct keys_pair *keys_cluster(const struct keys *k); /* after keys_load_public(), its key is nullptr */
 /* What this node says under its own key, so that others can pass it on. */
 #define KEYS_PUBLIC_SIZE LINK_KEY_SIZE
 #define KEYS_SIGNATURE_SIZE LINK_SIGNATURE_SIZE

@@ -45,7 +45,7 @@ static int read_text(char **ret, const char *dir, const char *file, struct err *
 
 	if (r < 0)
 		return r;
-	r = file_read_all(p.text, PEM_MAX, ret, NULL);
+	r = file_read_all(p.text, PEM_MAX, ret, nullptr);
 	if (r == -ENOENT)
 		r = -EINVAL; /* -ENOENT means: no member; see keys_load() */
 	return r < 0 ? err_set(e, r, "cannot read %s: %s", p.text, strerror(-r)) : 0;
@@ -117,7 +117,7 @@ static int load(struct keys **ret, const char *dir, const struct link_signer *si
 
 int keys_load(struct keys **ret, const char *dir, struct err *e)
 {
-	return load(ret, dir, NULL, e);
+	return load(ret, dir, nullptr, e);
 }
 
 int keys_load_public(struct keys **ret, const char *dir, struct link_signer signer, struct err *e)
@@ -162,8 +162,8 @@ void keys_recover(const char *dir)
 	_cleanup_(keys_pair_release) struct keys_pair node = {0};
 	struct path next, cert;
 
-	if (path_of(&next, dir, NEXT_CERT, NULL) < 0 || path_of(&cert, dir, "node.crt", NULL) < 0 ||
-	    read_text(&node.cert, dir, NEXT_CERT, NULL) < 0 || read_text(&node.key, dir, "node.key", NULL) < 0)
+	if (path_of(&next, dir, NEXT_CERT, nullptr) < 0 || path_of(&cert, dir, "node.crt", nullptr) < 0 ||
+	    read_text(&node.cert, dir, NEXT_CERT, nullptr) < 0 || read_text(&node.key, dir, "node.key", nullptr) < 0)
 		return;
 	if (belong_together(&node))
 		(void)rename(next.text, cert.text); /* keys_load() finds out */
@@ -262,7 +262,8 @@ int keys_sign(const struct keys *k, const void *p, size_t n, uint8_t ret[static 
 {
 	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
 	size_t len = KEYS_SIGNATURE_SIZE;
-	bool ok = ctx && EVP_DigestSignInit(ctx, NULL, NULL, NULL, SSL_CTX_get0_privatekey(k->identity->ctx)) == 1 &&
+	bool ok = ctx &&
+		  EVP_DigestSignInit(ctx, nullptr, nullptr, nullptr, SSL_CTX_get0_privatekey(k->identity->ctx)) == 1 &&
 		  EVP_DigestSign(ctx, ret, &len, p, n) == 1 && len == KEYS_SIGNATURE_SIZE;
 
 	EVP_MD_CTX_free(ctx);
@@ -273,9 +274,9 @@ int keys_sign(const struct keys *k, const void *p, size_t n, uint8_t ret[static 
 bool keys_verify(const uint8_t public[static KEYS_PUBLIC_SIZE], const void *p, size_t n,
 		 const uint8_t signature[static KEYS_SIGNATURE_SIZE])
 {
-	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, public, KEYS_PUBLIC_SIZE);
+	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, public, KEYS_PUBLIC_SIZE);
 	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
-	bool ok = key && ctx && EVP_DigestVerifyInit(ctx, NULL, NULL, NULL, key) == 1 &&
+	bool ok = key && ctx && EVP_DigestVerifyInit(ctx, nullptr, nullptr, nullptr, key) == 1 &&
 		  EVP_DigestVerify(ctx, signature, KEYS_SIGNATURE_SIZE, p, n) == 1;
 
 	EVP_MD_CTX_free(ctx);

@@ -26,7 +26,7 @@ static int shake_hands(struct link *const ends[static 2], struct err *e)
 
 static int try_link(const struct link_identity *id, int pair[static 2], struct err *e)
 {
-	_cleanup_link_ struct link *client = NULL, *server = NULL;
+	_cleanup_link_ struct link *client = nullptr, *server = nullptr;
 	int r = link_new_cert(&client, pair[0], false, id, e);
 
 	if (r < 0)
@@ -42,7 +42,7 @@ static int try_link(const struct link_identity *id, int pair[static 2], struct e
 static bool works(int pair[static 2], struct err *e)
 {
 	_cleanup_(keys_pair_release) struct keys_pair cluster = {0}, node = {0};
-	struct link_identity *id = NULL;
+	struct link_identity *id = nullptr;
 	bool ok = keys_make_cluster(&cluster, e) == 0 && keys_make_node(&node, &cluster, "trial", e) == 0 &&
 		  link_identity_new(&id, cluster.cert, node.cert, node.key, e) == 0 && try_link(id, pair, e) == 0;
 

@@ -127,31 +127,31 @@ static SSL_SESSION *psk_session(SSL *ssl)
 	    SSL_SESSION_set_cipher(s, cipher) && SSL_SESSION_set_protocol_version(s, TLS1_3_VERSION))
 		return s;
 	SSL_SESSION_free(s);
-	return NULL;
+	return nullptr;
 }
 
 static int use_psk(SSL *ssl, const EVP_MD *md, const unsigned char **id, size_t *id_len, SSL_SESSION **sess)
 {
 	struct link *l = of_ssl(ssl);
 
-	*sess = NULL;
+	*sess = nullptr;
 	if (md && EVP_MD_get_type(md) != NID_sha256)
 		return 0;
 	*sess = psk_session(ssl);
 	*id = (const unsigned char *)l->identity;
 	*id_len = strlen(l->identity);
-	return *sess != NULL;
+	return *sess != nullptr;
 }
 
 static int find_psk(SSL *ssl, const unsigned char *id, size_t id_len, SSL_SESSION **sess)
 {
 	struct link *l = of_ssl(ssl);
 
-	*sess = NULL;
+	*sess = nullptr;
 	if (id_len != strlen(l->identity) || memcmp(id, l->identity, id_len) != 0)
 		return 1; /* not known; the handshake then fails, for there is no certificate */
 	*sess = psk_session(ssl);
-	return *sess != NULL;
+	return *sess != nullptr;
 }
 
 static int prepare_fd(int fd, struct err *e)
@@ -246,7 +246,7 @@ static int link_new(struct link **ret, SSL_CTX *ctx, int fd, bool server, struct
 	buf_init(&l->in, 0); /* bounded by the length of one frame, which wire_header_decode() checks */
 	buf_init(&l->out, LINK_OUT_MAX);
 	bio = socket_bio_new(&l->socket);
-	l->ssl = bio ? SSL_new(ctx) : NULL;
+	l->ssl = bio ? SSL_new(ctx) : nullptr;
 	if (!l->ssl || !SSL_set_app_data(l->ssl, l)) {
 		BIO_free(bio);
 		SSL_free(l->ssl);
@@ -269,7 +269,7 @@ static SSL_CTX *psk_ctx(void)
 	static SSL_CTX *ctx;
 
 	if (!ctx && (ctx = tls_ctx_new()))
-		SSL_CTX_set_alpn_select_cb(ctx, compress_accept, NULL);
+		SSL_CTX_set_alpn_select_cb(ctx, compress_accept, nullptr);
 	return ctx;
 }
 
@@ -425,7 +425,7 @@ int link_wait_ready(struct link *l, short events, uint64_t deadline_ns, const ch
 void link_warm(void)
 {
 	static const uint8_t psk[LINK_PSK_SIZE] = {1}; /* of no use to anybody */
-	_cleanup_link_ struct link *server = NULL, *client = NULL;
+	_cleanup_link_ struct link *server = nullptr, *client = nullptr;
 	struct err e = {0};
 	int pair[2], i;
 

@@ -47,7 +47,7 @@ struct link_signer {
 int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
 			      struct link_signer signer, struct err *e) _must_check_;
 const char *link_identity_name(const struct link_identity *id); /* of the node, as its certificate says it */
-void link_identity_free(struct link_identity *id); /* NULL is legal; links made with it go on */
+void link_identity_free(struct link_identity *id); /* nullptr is legal; links made with it go on */
 
 /*
  * Makes a link on a connected stream socket. Nothing is sent yet. The fd becomes the link's on success and stays the
@@ -99,7 +99,7 @@ bool link_look(struct link *l);
  * but anew() must have it watched again: that may be called by each function that takes the link. No certificates.
  */
 struct link_way {
-	const char *run_dir; /* where godwitd listens; must outlive the link. NULL: see link_take_connection() */
+	const char *run_dir; /* where godwitd listens; must outlive the link. nullptr: see link_take_connection() */
 	const char *node; /* where the other end is */
 	bool guest; /* this is the end of the guest; the other is its home's */
 	void (*anew)(void *arg);
@@ -109,7 +109,7 @@ int link_last(struct link *l, const struct link_way *way, struct err *e) _must_c
 /* For an end that may not ask its godwitd, and so never connects: that has passed on a connection for this link. The fd
  * is taken over, and may be -1. link_look() goes on with it. */
 void link_take_connection(struct link *l, int fd);
-/* Where the other end was said to be when a connection was looked for. NULL: nobody has said that. */
+/* Where the other end was said to be when a connection was looked for. nullptr: nobody has said that. */
 const char *link_found_at(const struct link *l, uint16_t *ret_port);
 bool link_searches(const struct link *l); /* is another connection looked for? */
 /* At the guest's end: when home's godwitd last let us see that a shepherd which is silent still exists; 0: never. */
@@ -119,7 +119,8 @@ uint64_t link_search_ns(const struct link *l); /* then: when that wants link_loo
 /* Lets OpenSSL set up in this process what the first link would, so that it need not be done in each that is forked. */
 void link_warm(void);
 
-/* Says goodbye if that is possible without waiting, closes the fd, frees. NULL is legal. What was not flushed is lost.
+/* Says goodbye if that is possible without waiting, closes the fd, frees. nullptr is legal. What was not flushed is
+ * lost.
  */
 void link_free(struct link *l);
 void link_forget(struct link *l); /* the same without a word, in a process that has only inherited it */

@@ -51,17 +51,17 @@ static int import(void *key, int selection, const OSSL_PARAM params[])
 
 static const OSSL_PARAM *import_types(int selection)
 {
-	static const OSSL_PARAM types[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PUB_KEY, NULL, 0),
-					   OSSL_PARAM_octet_string(SIGNER, NULL, 0), OSSL_PARAM_END};
+	static const OSSL_PARAM types[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PUB_KEY, nullptr, 0),
+					   OSSL_PARAM_octet_string(SIGNER, nullptr, 0), OSSL_PARAM_END};
 
 	return types;
 }
 
 static const OSSL_PARAM *gettable(void *provider)
 {
-	static const OSSL_PARAM types[] = {OSSL_PARAM_int(OSSL_PKEY_PARAM_BITS, NULL),
-					   OSSL_PARAM_int(OSSL_PKEY_PARAM_SECURITY_BITS, NULL),
-					   OSSL_PARAM_int(OSSL_PKEY_PARAM_MAX_SIZE, NULL), OSSL_PARAM_END};
+	static const OSSL_PARAM types[] = {OSSL_PARAM_int(OSSL_PKEY_PARAM_BITS, nullptr),
+					   OSSL_PARAM_int(OSSL_PKEY_PARAM_SECURITY_BITS, nullptr),
+					   OSSL_PARAM_int(OSSL_PKEY_PARAM_MAX_SIZE, nullptr), OSSL_PARAM_END};
 
 	return types;
 }
@@ -121,7 +121,7 @@ static const OSSL_ALGORITHM *operations(void *provider, int operation, int *no_c
 				    signature[] = {{"ED25519", "provider=" PROVIDER, signatures}, {0}};
 
 	*no_cache = 0;
-	return operation == OSSL_OP_KEYMGMT ? key : operation == OSSL_OP_SIGNATURE ? signature : NULL;
+	return operation == OSSL_OP_KEYMGMT ? key : operation == OSSL_OP_SIGNATURE ? signature : nullptr;
 }
 
 static int begin_provider(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in, const OSSL_DISPATCH **out,
@@ -130,7 +130,7 @@ static int begin_provider(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *in,
 	static const OSSL_DISPATCH functions[] = {FUNCTION(PROVIDER_QUERY_OPERATION, operations), {0}};
 
 	*out = functions;
-	*provider = NULL;
+	*provider = nullptr;
 	return 1;
 }
 
@@ -143,7 +143,7 @@ static OSSL_LIB_CTX *own_library(void)
 		library = OSSL_LIB_CTX_new();
 	if (library && !provider && OSSL_PROVIDER_add_builtin(library, PROVIDER, begin_provider))
 		provider = OSSL_PROVIDER_load(library, PROVIDER);
-	return provider ? library : NULL;
+	return provider ? library : nullptr;
 }
 
 EVP_PKEY *tls_outside_key(X509 *cert, struct link_signer signer)
@@ -151,9 +151,9 @@ EVP_PKEY *tls_outside_key(X509 *cert, struct link_signer signer)
 	uint8_t public[LINK_KEY_SIZE];
 	OSSL_PARAM params[] = {OSSL_PARAM_octet_string(OSSL_PKEY_PARAM_PUB_KEY, public, sizeof(public)),
 			       OSSL_PARAM_octet_string(SIGNER, &signer, sizeof(signer)), OSSL_PARAM_END};
-	OSSL_LIB_CTX *library = tls_cert_key(cert, public) ? own_library() : NULL;
-	EVP_PKEY_CTX *ctx = library ? EVP_PKEY_CTX_new_from_name(library, "ED25519", NULL) : NULL;
-	EVP_PKEY *key = NULL;
+	OSSL_LIB_CTX *library = tls_cert_key(cert, public) ? own_library() : nullptr;
+	EVP_PKEY_CTX *ctx = library ? EVP_PKEY_CTX_new_from_name(library, "ED25519", nullptr) : nullptr;
+	EVP_PKEY *key = nullptr;
 
 	if (ctx && EVP_PKEY_fromdata_init(ctx) == 1)
 		(void)EVP_PKEY_fromdata(ctx, &key, EVP_PKEY_KEYPAIR, params);

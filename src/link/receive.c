@@ -159,7 +159,7 @@ int link_recv_wait(struct link *l, uint64_t deadline_ns, struct wire_header *h, 
 {
 	for (;;) {
 		/* The question may have been lost with the old connection. An error shows again below. */
-		bool both = l->resends && link_flush(l, NULL) == -EAGAIN && l->state == LINK_OPEN;
+		bool both = l->resends && link_flush(l, nullptr) == -EAGAIN && l->state == LINK_OPEN;
 		int r = link_recv(l, h, body, e);
 
 		if (r)

@@ -27,7 +27,7 @@ uint64_t removed_mark(const char *run_dir)
 bool removed_since(const char *run_dir, const char *node, uint64_t mark)
 {
 	char path[PATH_SIZE], line[100];
-	_cleanup_fclose_ FILE *f = removed_mark(run_dir) > mark ? fopen(path_of(path, run_dir), "re") : NULL;
+	_cleanup_fclose_ FILE *f = removed_mark(run_dir) > mark ? fopen(path_of(path, run_dir), "re") : nullptr;
 
 	if (!f || fseeko(f, (off_t)mark, SEEK_SET) < 0)
 		return false;

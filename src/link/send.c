@@ -155,7 +155,7 @@ bool link_is_backed_up(const struct link *l)
 /* False: the other end has closed or reset the connection. */
 static bool discard_in(const struct link *l)
 {
-	ssize_t n = recv(l->socket.fd, NULL, LINK_OUT_MAX, MSG_TRUNC | MSG_DONTWAIT);
+	ssize_t n = recv(l->socket.fd, nullptr, LINK_OUT_MAX, MSG_TRUNC | MSG_DONTWAIT);
 
 	return n > 0 || (n < 0 && errno == EAGAIN);
 }
@@ -163,7 +163,7 @@ static bool discard_in(const struct link *l)
 void link_linger(struct link *l, uint64_t deadline_ns)
 {
 	while (l->state == LINK_OPEN && clock_mono_ns() < deadline_ns && discard_in(l)) {
-		int r = link_flush(l, NULL);
+		int r = link_flush(l, nullptr);
 
 		if ((r < 0 && r != -EAGAIN) || sock_wait(l->socket.fd, r ? POLLIN | POLLOUT : POLLIN, deadline_ns) < 0)
 			return;

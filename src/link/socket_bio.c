@@ -186,11 +186,11 @@ static BIO_METHOD *method(void)
 		return kept;
 	m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK | BIO_TYPE_DESCRIPTOR, "godwit link");
 	if (!m)
-		return NULL;
+		return nullptr;
 	if (!BIO_meth_set_write_ex(m, bio_write) || !BIO_meth_set_read_ex(m, bio_read) ||
 	    !BIO_meth_set_ctrl(m, bio_ctrl)) {
 		BIO_meth_free(m);
-		return NULL;
+		return nullptr;
 	}
 	kept = m;
 	return m;
@@ -199,10 +199,10 @@ static BIO_METHOD *method(void)
 BIO *socket_bio_new(struct socket_bio *s)
 {
 	BIO_METHOD *m = method();
-	BIO *b = m ? BIO_new(m) : NULL;
+	BIO *b = m ? BIO_new(m) : nullptr;
 
 	if (!b)
-		return NULL;
+		return nullptr;
 	BIO_set_data(b, s);
 	BIO_set_init(b, 1);
 	return b;

@@ -30,7 +30,7 @@ struct socket_bio { /* lives in the link, longer than the BIO */
 /* No stream of records goes through it, which would need its buffers again at once. */
 bool socket_bio_is_calm(const struct socket_bio *s);
 
-/* The BIO belongs to the caller; NULL: out of memory. */
+/* The BIO belongs to the caller; nullptr: out of memory. */
 BIO *socket_bio_new(struct socket_bio *s);
 void socket_bio_release(struct socket_bio *s); /* its buffers */
 

@@ -20,13 +20,13 @@ SSL_CTX *tls_ctx_new(void)
 	SSL_CTX *ctx = SSL_CTX_new(TLS_method());
 
 	if (!ctx)
-		return NULL;
+		return nullptr;
 	if (!SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION) ||
 	    !SSL_CTX_set_max_proto_version(ctx, TLS1_3_VERSION) ||
 	    !SSL_CTX_set_ciphersuites(ctx, "TLS_AES_128_GCM_SHA256") ||
 	    !SSL_CTX_set1_groups_list(ctx, "X25519:P-256") || !SSL_CTX_set_num_tickets(ctx, 0)) {
 		SSL_CTX_free(ctx);
-		return NULL;
+		return nullptr;
 	}
 	SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION);
@@ -35,7 +35,7 @@ SSL_CTX *tls_ctx_new(void)
 	SSL_CTX_set_read_ahead(ctx, 1);
 	SSL_CTX_set_default_read_buffer_len(ctx, READ_AHEAD);
 	/* Whoever has no key for us is refused: with a psk there is nobody who could sign a certificate. */
-	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
 	return ctx;
 }
 
@@ -76,13 +76,13 @@ int tls_error(struct err *e, const char *what)
 
 static BIO *text_bio(const char *pem)
 {
-	return pem && strlen(pem) < PEM_MAX ? BIO_new_mem_buf(pem, -1) : NULL;
+	return pem && strlen(pem) < PEM_MAX ? BIO_new_mem_buf(pem, -1) : nullptr;
 }
 
 X509 *tls_read_cert(const char *pem)
 {
 	BIO *b = text_bio(pem);
-	X509 *x = b ? PEM_read_bio_X509(b, NULL, NULL, NULL) : NULL;
+	X509 *x = b ? PEM_read_bio_X509(b, nullptr, nullptr, nullptr) : nullptr;
 
 	BIO_free(b);
 	return x;
@@ -97,7 +97,7 @@ static int no_passphrase(char *buf, int size, int rwflag, void *arg)
 EVP_PKEY *tls_read_key(const char *pem)
 {
 	BIO *b = text_bio(pem);
-	EVP_PKEY *k = b ? PEM_read_bio_PrivateKey(b, NULL, no_passphrase, NULL) : NULL;
+	EVP_PKEY *k = b ? PEM_read_bio_PrivateKey(b, nullptr, no_passphrase, nullptr) : nullptr;
 
 	BIO_free(b);
 	return k;
@@ -124,9 +124,9 @@ static int fill_ctx(SSL_CTX *ctx, X509 *ca, X509 *cert, EVP_PKEY *key, struct er
 
 bool tls_cert_name(X509 *x, char ret[static LINK_NAME_MAX + 1])
 {
-	X509_NAME *subject = x ? X509_get_subject_name(x) : NULL;
+	X509_NAME *subject = x ? X509_get_subject_name(x) : nullptr;
 	int at = subject ? X509_NAME_get_index_by_NID(subject, NID_commonName, -1) : -1;
-	ASN1_STRING *cn = at >= 0 ? X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)) : NULL;
+	ASN1_STRING *cn = at >= 0 ? X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)) : nullptr;
 	int n = cn ? ASN1_STRING_length(cn) : 0;
 
 	ret[0] = '\0';
@@ -185,7 +185,7 @@ int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, co
 {
 	X509 *cert = tls_read_cert(cert_pem);
 
-	return make_identity(ret, ca_pem, cert, cert ? tls_outside_key(cert, signer) : NULL, e);
+	return make_identity(ret, ca_pem, cert, cert ? tls_outside_key(cert, signer) : nullptr, e);
 }
 
 static int read_pem(const char *path, char **ret, size_t *ret_len, struct err *e)
@@ -198,7 +198,7 @@ static int read_pem(const char *path, char **ret, size_t *ret_len, struct err *e
 int link_identity_load(struct link_identity **ret, const char *ca_path, const char *cert_path, const char *key_path,
 		       struct err *e)
 {
-	_cleanup_free_ char *ca = NULL, *cert = NULL, *key = NULL;
+	_cleanup_free_ char *ca = nullptr, *cert = nullptr, *key = nullptr;
 	size_t n, key_len;
 	int r = read_pem(ca_path, &ca, &n, e);
 

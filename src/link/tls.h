@@ -18,24 +18,25 @@ struct link_identity {
 	char name[LINK_NAME_MAX + 1];
 };
 
-/* The node that a certificate names. false, and "": none, or by a name that could mislead a reader. x may be NULL. */
+/* The node that a certificate names. false, and "": none, or by a name that could mislead a reader. x may be nullptr.
+ */
 bool tls_cert_name(X509 *x, char ret[static LINK_NAME_MAX + 1]);
 
 /* Its public key; false: it is no Ed25519 key. */
 bool tls_cert_key(X509 *x, uint8_t ret[static LINK_KEY_SIZE]);
 
-/* A context with what all links have in common, no keys yet; NULL: out of memory. */
+/* A context with what all links have in common, no keys yet; nullptr: out of memory. */
 SSL_CTX *tls_ctx_new(void);
 
 /* Takes everything off OpenSSL's queue. Returns -EKEYREJECTED when the keys of the ends do not fit, else -EPROTO, and
  * stores "what: <reason>". */
 int tls_error(struct err *e, const char *what);
 
-/* From terminated PEM texts; the caller frees. NULL: not valid, and the reason is in OpenSSL's queue. */
+/* From terminated PEM texts; the caller frees. nullptr: not valid, and the reason is in OpenSSL's queue. */
 X509 *tls_read_cert(const char *pem);
 EVP_PKEY *tls_read_key(const char *pem);
 
-/* outside_key.c: the private key of that certificate, for signing only. The caller frees; NULL: none can be made. */
+/* outside_key.c: the private key of that certificate, for signing only. The caller frees; nullptr: none can be made. */
 EVP_PKEY *tls_outside_key(X509 *cert, struct link_signer signer);
 
 #endif

@@ -115,7 +115,7 @@ void node_exit(struct node *n)
 	members_forget(n);
 	keys_free(take_ptr(n->keys));
 	n->leaving = n->expelling = false;
-	(void)!policy_open(n, NULL);
+	(void)!policy_open(n, nullptr);
 	(void)snprintf(path, sizeof(path), "%s/peers.json", n->cfg.state_dir);
 	(void)unlink(path);
 }
@@ -129,11 +129,11 @@ int node_enter_new(struct node *n, struct err *e)
 	if (r == 0)
 		return 0;
 	node_exit(n);
-	(void)!key_monitor_forget(n, NULL);
+	(void)!key_monitor_forget(n, nullptr);
 	state_forget(n);
 	n->stay = stay;
 	n->blocked = blocked;
-	(void)!policy_open(n, NULL);
+	(void)!policy_open(n, nullptr);
 	return r;
 }
 
@@ -210,7 +210,7 @@ static void on_signal(void *arg, int signo)
 /* The user to run as. Without root there is no choice. */
 static int find_user(struct node *n, struct passwd **ret, struct err *e)
 {
-	struct passwd *pw = NULL;
+	struct passwd *pw = nullptr;
 
 	if (n->cfg.user_given)
 		pw = getpwnam(n->cfg.user);
@@ -372,7 +372,7 @@ static void tell_ready(const struct node *n)
 static int start_daemon(struct node *n, struct err *e)
 {
 	struct rlimit files;
-	struct passwd *pw = NULL;
+	struct passwd *pw = nullptr;
 	int r;
 
 	n->uid = geteuid();

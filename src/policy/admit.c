@@ -16,7 +16,7 @@ static struct in *in_find(struct policy *p, uint64_t mig, bool used)
 	for (i = p->in; i < p->in + IN_MAX; i++)
 		if (i->used == used && (!used || i->mig == mig))
 			return i;
-	return NULL;
+	return nullptr;
 }
 
 /* A guest that has come shows in the free memory. */

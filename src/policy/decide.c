@@ -42,7 +42,7 @@ static bool order(struct policy *p, struct proc *pr, uint32_t slot, bool home, e
 /* The least loaded of the survey that will do. */
 static struct look *least_of(struct policy *p)
 {
-	struct look *l, *least = NULL;
+	struct look *l, *least = nullptr;
 
 	for (l = p->look; l < p->look + p->n_look; l++)
 		if ((!least || l->cost < least->cost) && survey_usable(p, l))
@@ -94,7 +94,7 @@ static uint64_t collect(struct policy *p, uint64_t skip, uint64_t skip_guests, b
 		const struct proc *pr = &p->proc[i];
 
 		if (!pr->used || (guests_only && !pr->home_hash) ||
-		    proc_check(p, pr, skip | (pr->home_hash ? skip_guests : 0), NULL, NULL) != POLICY_WHY_NONE)
+		    proc_check(p, pr, skip | (pr->home_hash ? skip_guests : 0), nullptr, nullptr) != POLICY_WHY_NONE)
 			continue;
 		p->movable[p->n_movable++] = i;
 		if (pr->last.rss < least)
@@ -137,14 +137,14 @@ static void judge_both(struct policy *p, const struct here *here, const struct p
 }
 
 /* The process of movable[] that gains most by going to the slot (NONE: home only), where for guests of another home
- * that home is the other choice. *ret_slot is where it should go. NULL: none gains. Of equals the first. The one that
- * could gain most is judged first, since then hardly another one needs to be. */
+ * that home is the other choice. *ret_slot is where it should go. nullptr: none gains. Of equals the first. The one
+ * that could gain most is judged first, since then hardly another one needs to be. */
 static struct proc *best_process(struct policy *p, const struct here *here, uint32_t slot, uint32_t *ret_slot,
 				 struct verdict *ret)
 {
 	uint32_t i, k, to, likely = 0, at = 0;
 	int64_t most = INT64_MIN, could;
-	struct proc *best = NULL;
+	struct proc *best = nullptr;
 	struct verdict v;
 
 	for (i = 0; i < p->n_movable && slot != NONE && !p->par.algorithm; i++) {
@@ -248,8 +248,8 @@ static bool recall_pays(const struct policy *p, const struct proc *pr, const str
 {
 	if (pr->last.flags & POLICY_PROC_IO)
 		return true;
-	return proc_call_bound(p, pr, NULL, NULL) &&
-	       pr->last.cpu_age_us * calls_slow(p, pr, NULL) / 1000 > move_cost_us(p, pr->last.rss, home);
+	return proc_call_bound(p, pr, nullptr, nullptr) &&
+	       pr->last.cpu_age_us * calls_slow(p, pr, nullptr) / 1000 > move_cost_us(p, pr->last.rss, home);
 }
 
 /* One that loses goes back as soon as that is clear, however often it has been here. A swamped one gets hardly anything
@@ -284,7 +284,7 @@ static void recall(struct policy *p, struct policy_actions *ret)
 		if (home == NONE || !recall_pays(p, pr, &p->hot[home]))
 			continue;
 		early = is_urgent(p, pr, &p->hot[home]) ? 1ULL << POLICY_WHY_RESIDENCE : 0;
-		if (proc_check(p, pr, skip | early, NULL, NULL) == POLICY_WHY_NONE &&
+		if (proc_check(p, pr, skip | early, nullptr, nullptr) == POLICY_WHY_NONE &&
 		    node_check(p, &p->hot[home], pr->last.rss, &value, &threshold) == POLICY_WHY_NONE)
 			(void)order(p, pr, home, true, POLICY_GO_HOME, &v, ret);
 	}
@@ -310,7 +310,7 @@ static void expel(struct policy *p, struct policy_actions *ret)
 /* The smallest of movable[] that is enough, guests first, else the biggest one there is. */
 static uint32_t leaver(const struct policy *p)
 {
-	const struct proc *best = NULL;
+	const struct proc *best = nullptr;
 	uint32_t i, at = NONE;
 
 	for (i = 0; i < p->n_movable; i++) {
@@ -478,7 +478,7 @@ static uint64_t slow_on(const struct policy *p, const struct hot *h, bool is_the
 /* The node, but `not`, on which it would take less than *least, and the least; *least becomes that. */
 static const char *fastest(const struct policy *p, uint32_t not, uint32_t demand_milli, uint64_t bytes, uint64_t *least)
 {
-	const char *best = NULL;
+	const char *best = nullptr;
 	uint32_t i;
 	int64_t v, t;
 
@@ -501,12 +501,12 @@ bool policy_best(const struct policy *p, const char *at, uint32_t demand_milli, 
 	uint32_t here = self_there ? NONE : node_find(p, at);
 	int64_t room = (int64_t)p->self.mem_free - (int64_t)(p->self.mem_total / 100 * p->par.reserve_percent);
 	uint64_t least = here == NONE && !self_there ? SLOW_MAX
-						     : slow_on(p, self_there ? NULL : &p->hot[here], true, 0);
-	const char *best = NULL, *other;
+						     : slow_on(p, self_there ? nullptr : &p->hot[here], true, 0);
+	const char *best = nullptr, *other;
 
 	least = least * 100 / (100 + p->par.min_gain_percent);
-	if (!self_there && room >= (int64_t)bytes && slow_on(p, NULL, false, demand_milli) < least) {
-		least = slow_on(p, NULL, false, demand_milli);
+	if (!self_there && room >= (int64_t)bytes && slow_on(p, nullptr, false, demand_milli) < least) {
+		least = slow_on(p, nullptr, false, demand_milli);
 		best = p->self.name;
 	}
 	other = fastest(p, here, demand_milli, bytes, &least);
@@ -518,9 +518,9 @@ bool policy_best(const struct policy *p, const char *at, uint32_t demand_milli, 
 
 bool policy_better_elsewhere(const struct policy *p, uint32_t here_milli, uint32_t demand_milli, uint64_t bytes)
 {
-	uint64_t least = slow_on(p, NULL, false, here_milli) * 100 / (100 + p->par.min_gain_percent);
+	uint64_t least = slow_on(p, nullptr, false, here_milli) * 100 / (100 + p->par.min_gain_percent);
 
-	return fastest(p, NONE, demand_milli, bytes, &least) != NULL;
+	return fastest(p, NONE, demand_milli, bytes, &least) != nullptr;
 }
 
 uint32_t policy_moves_from(const struct policy *p)
@@ -540,7 +540,7 @@ uint32_t policy_gain(const struct policy *p, const char *at, const char *to, uin
 
 		if (!self && slot == NONE)
 			return 0;
-		slow[i] = slow_on(p, self ? NULL : &p->hot[slot], i == 0, demand_milli) +
+		slow[i] = slow_on(p, self ? nullptr : &p->hot[slot], i == 0, demand_milli) +
 			  (self ? 0 : calls * policy_call_us(p, names[i]) / (cpu_milli ? cpu_milli : 1));
 	}
 	return slow[1] ? (uint32_t)(slow[0] * 1000 / slow[1]) : 0;
@@ -551,14 +551,14 @@ bool policy_drawn(const struct policy *p, const char *at, const char *to, const 
 	bool home = node_is_self(p, at);
 	uint32_t from = home ? NONE : node_find(p, at), slot = node_find(p, to);
 	uint64_t trips_us = r->trips * policy_call_us(p, to), here_us, there_us;
-	const struct hot *link = home && slot != NONE ? &p->hot[slot] : NULL;
+	const struct hot *link = home && slot != NONE ? &p->hot[slot] : nullptr;
 	int64_t v, t;
 
 	if (slot == NONE || (!home && from == NONE) || (p->self.state & (POLICY_STAY | POLICY_LEAVING)) ||
 	    node_check(p, &p->hot[slot], r->rss, &v, &t) != POLICY_WHY_NONE)
 		return false;
-	here_us = r->cpu_us * slow_on(p, home ? NULL : &p->hot[from], true, 0) / 1000 + travel_us(p, link, r->bytes) +
-		  (home ? 0 : trips_us);
+	here_us = r->cpu_us * slow_on(p, home ? nullptr : &p->hot[from], true, 0) / 1000 +
+		  travel_us(p, link, r->bytes) + (home ? 0 : trips_us);
 	there_us = r->cpu_us * slow_on(p, &p->hot[slot], false, 1000) / 1000 + travel_us(p, link, r->other_bytes) +
 		   trips_us;
 	/* Its memory takes the link that its data would have had. */

@@ -55,14 +55,14 @@ static bool may_stand_in(const struct policy *p, const struct proc *pr, uint32_t
 	return !pr->home_hash && !(pr->last.flags & POLICY_PROC_STREAMS) && !(shunned & slot_bit(slot)) &&
 	       own <= demand + UNEQUAL_MILLI && demand <= own + UNEQUAL_MILLI &&
 	       calls_slow(p, pr, &p->hot[slot]) <= p->par.min_gain_percent * 10 &&
-	       proc_check(p, pr, 0, NULL, NULL) == POLICY_WHY_NONE &&
+	       proc_check(p, pr, 0, nullptr, nullptr) == POLICY_WHY_NONE &&
 	       node_check(p, &p->hot[slot], pr->last.rss, &v, &t) == POLICY_WHY_NONE;
 }
 
-/* The one that will last longest, of those whose move takes less than most_us. NULL: there is none. */
+/* The one that will last longest, of those whose move takes less than most_us. nullptr: there is none. */
 static const struct proc *find_stand_in(const struct policy *p, uint32_t slot, uint64_t demand, uint64_t most_us)
 {
-	const struct proc *best = NULL;
+	const struct proc *best = nullptr;
 
 	for (const struct proc *pr = p->proc; pr < p->proc + p->procs.high; pr++) {
 		if (pr->used && (!best || pr->last.cpu_age_us > best->last.cpu_age_us) &&

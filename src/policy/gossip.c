@@ -321,7 +321,7 @@ static struct policy_action *message(struct policy *p, uint32_t slot, struct pol
 	struct policy_action *a = action_add(ret, POLICY_DO_GOSSIP);
 
 	if (!a)
-		return NULL;
+		return nullptr;
 	memcpy(a->node.name, p->node[slot].name, sizeof(a->node.name));
 	memcpy(a->node.address, p->node[slot].address, sizeof(a->node.address));
 	a->node.port = p->node[slot].port;

@@ -275,11 +275,11 @@ int proc_flow(struct policy *p, const struct policy_id *id, uint32_t kib);
 int proc_gone(struct policy *p, const struct policy_id *id);
 void proc_left(struct policy *p, const struct policy_id *id); /* it has moved away: remembered for its return */
 uint32_t proc_home_slot(const struct policy *p, const struct proc *pr); /* NONE: home is here or unknown */
-/* value, threshold: calls a second, and from how many on that holds; may be NULL. */
+/* value, threshold: calls a second, and from how many on that holds; may be nullptr. */
 bool proc_call_bound(const struct policy *p, const struct proc *pr, int64_t *value, int64_t *threshold);
 void proc_ages(struct policy *p); /* after each change of raw_last or a parameter */
 /* Why the process itself may not be chosen; NONE if it may. skip: bits 1 << enum policy_why not to look at. value and
- * threshold may be NULL. */
+ * threshold may be nullptr. */
 enum policy_why proc_check(const struct policy *p, const struct proc *pr, uint64_t skip, int64_t *value,
 			   int64_t *threshold);
 
@@ -330,7 +330,7 @@ int admit_done(struct policy *p, uint64_t mig, bool ok, struct policy_actions *r
 void admit_expire(struct policy *p);
 void admit_sampled(struct policy *p, uint64_t from_ns);
 
-/* prices.c; a node that is NULL: one of whose link nothing is known */
+/* prices.c; a node that is nullptr: one of whose link nothing is known */
 uint64_t call_price_us(const struct policy *p, const struct hot *host);
 uint64_t carry_price_us(const struct policy *p, uint64_t bytes); /* CPU time of both nodes */
 uint64_t move_price_us(const struct policy *p); /* of a process without memory; never 0 */
@@ -416,7 +416,7 @@ static inline struct policy_action *action_add(struct policy_actions *ret, enum 
 	struct policy_action *a;
 
 	if (ret->n == POLICY_ACTIONS_MAX)
-		return NULL;
+		return nullptr;
 	a = &ret->a[ret->n++];
 	*a = (struct policy_action){.type = type}; /* also what an action does not use is the same in a replay */
 	return a;

@@ -108,7 +108,7 @@ static uint64_t slow_now(const struct policy *p, const struct here *here, const 
 	uint64_t demand = pr->last.demand_milli;
 	uint64_t slow = here->raw >= demand ? here->slow : policy_slowdown(demand, p->self.cpus_milli, p->self.speed);
 
-	return slow + (pr->home_hash ? calls_slow(p, pr, NULL) : 0);
+	return slow + (pr->home_hash ? calls_slow(p, pr, nullptr) : 0);
 }
 
 static uint64_t age_counted(const struct policy *p, const struct proc *pr)
@@ -239,7 +239,7 @@ bool gate_is_pressed(const struct policy *p, const struct here *here)
 	uint32_t waiting = here->raw > p->self.cpus_milli ? here->raw - p->self.cpus_milli : 0;
 
 	return waiting >= CROWD_MILLI && waiting >= p->self.cpus_milli && moves_have_room(p) &&
-	       travel_us(p, NULL, p->here_bytes + p->mem_held) <= LINK_BUSY_US;
+	       travel_us(p, nullptr, p->here_bytes + p->mem_held) <= LINK_BUSY_US;
 }
 
 /* What keeps this node from sending anything away, loads apart. */
@@ -254,7 +254,7 @@ enum policy_why gate_check(const struct policy *p, const struct here *here, int6
 		return say(POLICY_WHY_INTERVAL, (int64_t)(since / MS), p->par.min_interval_ms, value, threshold);
 	if (p->n_moves >= moves_allowed(p, here))
 		return say(POLICY_WHY_MOVES, p->n_moves, moves_allowed(p, here), value, threshold);
-	if (travel_us(p, NULL, p->mem_held) >
+	if (travel_us(p, nullptr, p->mem_held) >
 	    LINK_BUSY_US) /* a move whose memory still follows takes all of the link */
 		return say(POLICY_WHY_MOVES, p->n_moves + 1, 1, value, threshold);
 	return POLICY_WHY_NONE;

@@ -204,7 +204,8 @@ static uint64_t load_steady(const struct policy *p)
 	uint32_t i;
 
 	for (i = 0; i < p->procs.high; i++)
-		if (p->proc[i].used && !p->proc[i].moving && proc_check(p, &p->proc[i], STEADY_SKIP, NULL, NULL) == 0)
+		if (p->proc[i].used && !p->proc[i].moving &&
+		    proc_check(p, &p->proc[i], STEADY_SKIP, nullptr, nullptr) == 0)
 			sum += demand_q(&p->proc[i]) / SCALE;
 	return sum;
 }

@@ -59,7 +59,7 @@ static void out_withdraw(struct policy *p, struct out *o)
 
 static void out_end(struct policy *p, struct out *o)
 {
-	struct proc *pr = o->kind == OUT_MOVE ? proc_find(p, &o->id) : NULL;
+	struct proc *pr = o->kind == OUT_MOVE ? proc_find(p, &o->id) : nullptr;
 
 	if (pr)
 		pr->moving = false;
@@ -78,7 +78,7 @@ static struct out *out_add(struct policy *p, enum out_kind kind, uint32_t slot, 
 		if (o->kind == OUT_FREE)
 			break;
 	if (o == p->out + p->out_max)
-		return NULL;
+		return nullptr;
 	p->out_high += o == p->out + p->out_high;
 	*o = (struct out){.kind = kind,
 			  .slot = slot,
@@ -187,12 +187,12 @@ static struct out *move_find(struct policy *p, const struct policy_id *id)
 		if (o->kind == OUT_MOVE && o->id.pid == known->pid && o->id.start_time == known->start_time &&
 		    strcmp(o->id.home, node_is_self(p, known->home) ? "" : known->home) == 0)
 			return o;
-	return NULL;
+	return nullptr;
 }
 
 bool move_under_way(struct policy *p, const struct policy_id *id)
 {
-	return move_find(p, id) != NULL;
+	return move_find(p, id) != nullptr;
 }
 
 int move_started(struct policy *p, const struct policy_move *m)

@@ -37,7 +37,7 @@ void policy_params_init(struct policy_params *ret)
 
 const struct policy_param_info *policy_param_at(size_t i)
 {
-	return i < ARRAY_SIZE(params) ? &params[i] : NULL;
+	return i < ARRAY_SIZE(params) ? &params[i] : nullptr;
 }
 
 static int parse_decimal(const char *s, uint64_t *ret)
@@ -81,5 +81,5 @@ int policy_param_set(struct policy_params *p, const char *name, const char *valu
 
 const struct policy_why_info *policy_why_info(unsigned why)
 {
-	return why < ARRAY_SIZE(whys) ? &whys[why] : NULL;
+	return why < ARRAY_SIZE(whys) ? &whys[why] : nullptr;
 }

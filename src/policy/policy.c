@@ -70,13 +70,13 @@ static int configure(struct policy *p, const struct policy_config *c)
 	return 0;
 }
 
-/* Cuts n objects of a size out of the arena; with base NULL only measures. */
+/* Cuts n objects of a size out of the arena; with base nullptr only measures. */
 static void *cut(char *base, size_t *off, size_t n, size_t size)
 {
 	size_t at = (*off + 63) / 64 * 64;
 
 	*off = at + n * size;
-	return base ? base + at : NULL;
+	return base ? base + at : nullptr;
 }
 
 static void cut_table(struct table *t, char *base, size_t *off, uint32_t max)
@@ -130,7 +130,7 @@ int policy_new(const struct policy_limits *limits, const struct policy_config *c
 	if (!limits->nodes || limits->nodes > LIMIT_MAX || !limits->processes || limits->processes > LIMIT_MAX ||
 	    !config_ok(config) || now_ns > INT64_MAX)
 		return -EINVAL;
-	arena = calloc(1, arrange(&measure, NULL, limits) + 64); /* Pages that stay unused take no memory. */
+	arena = calloc(1, arrange(&measure, nullptr, limits) + 64); /* Pages that stay unused take no memory. */
 	if (!arena)
 		return -ENOMEM;
 	p = (struct policy *)(arena + -(uintptr_t)arena % 64);
@@ -215,7 +215,7 @@ static int leave(struct policy *p)
 
 static int process_ended(struct policy *p, const struct policy_id *id, struct policy_actions *ret)
 {
-	const struct proc *pr = id_ok(id) == 0 ? proc_find(p, id) : NULL;
+	const struct proc *pr = id_ok(id) == 0 ? proc_find(p, id) : nullptr;
 	bool was_task = id_ok(id) == 0 && node_is_self(p, id->home) && task_gone(p, id);
 
 	if (pr) {

@@ -64,7 +64,7 @@ struct policy_param_info {
 };
 
 void policy_params_init(struct policy_params *ret); /* the defaults */
-/* Row i of the table, NULL behind the last: for `--help`, documents and completion. */
+/* Row i of the table, nullptr behind the last: for `--help`, documents and completion. */
 const struct policy_param_info *policy_param_at(size_t i);
 /* Sets one by name from decimal digits. -ENOENT: no such name; -EINVAL: not a number; -ERANGE: outside its
  * bounds. Nothing is changed on an error. */
@@ -398,7 +398,7 @@ struct policy;
  * config outside the bounds, -ENOMEM. */
 int policy_new(const struct policy_limits *limits, const struct policy_config *config, uint64_t now_ns,
 	       struct policy **ret) _must_check_;
-void policy_free(struct policy *p); /* NULL is legal */
+void policy_free(struct policy *p); /* nullptr is legal */
 
 /* Takes one event, fills *ret (whatever was there) with what should be done. 0; -EINVAL: malformed event;
  * -ENOENT: unknown process, node or guest; -ENOBUFS: a table is full. After an error the state is as before and
@@ -470,7 +470,7 @@ struct policy_why_info {
 	const char *sentence;
 };
 
-const struct policy_why_info *policy_why_info(unsigned why); /* NULL for an unknown number */
+const struct policy_why_info *policy_why_info(unsigned why); /* nullptr for an unknown number */
 
 struct policy_reason {
 	unsigned why; /* enum policy_why */

@@ -25,7 +25,7 @@ uint64_t policy_call_us(const struct policy *p, const char *node)
 {
 	uint32_t slot = node_find(p, node);
 
-	return call_price_us(p, slot == NONE ? NULL : &p->hot[slot]);
+	return call_price_us(p, slot == NONE ? nullptr : &p->hot[slot]);
 }
 
 uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us)
@@ -52,7 +52,7 @@ uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct 
 
 	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
 		return 0;
-	v = under_quota(p, pr, pr->last.calls * call_price_us(p, pr->home_hash ? NULL : host) / cpu);
+	v = under_quota(p, pr, pr->last.calls * call_price_us(p, pr->home_hash ? nullptr : host) / cpu);
 	return v < SLOW_MAX ? v : SLOW_MAX;
 }
 

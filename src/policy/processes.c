@@ -48,7 +48,7 @@ struct proc *proc_find(const struct policy *p, const struct policy_id *id)
 		    strcmp(pr->last.id.home, home_of(p, id)) == 0)
 			return pr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct past *past_find(struct policy *p, uint64_t hash)
@@ -58,7 +58,7 @@ static struct past *past_find(struct policy *p, uint64_t hash)
 	for (a = p->past; a < p->past + PAST_MAX; a++)
 		if (a->hash == hash && a->times && p->now - a->left_ns < PAST_NS)
 			return a;
-	return NULL;
+	return nullptr;
 }
 
 void proc_left(struct policy *p, const struct policy_id *id)
@@ -82,7 +82,7 @@ static struct proc *proc_add(struct policy *p, const struct policy_process *e)
 	struct proc *pr;
 
 	if (slot == NONE)
-		return NULL;
+		return nullptr;
 	pr = &p->proc[slot];
 	*pr = (struct proc){.used = true, .hash = hash, .last = *e, .home_slot = NONE};
 	past = past_find(p, hash);
@@ -260,7 +260,7 @@ bool proc_call_bound(const struct policy *p, const struct proc *pr, int64_t *val
 	if (pr->last.flags & POLICY_PROC_CPU ||
 	    (pr->bound < BOUND_SAMPLES && !call_bound(p, pr, pr->last.calls, pr->last.cpu_milli)))
 		return false;
-	slow = calls_slow(p, pr, NULL);
+	slow = calls_slow(p, pr, nullptr);
 	(void)below(pr->last.calls, pr->last.calls * most / (slow > most ? slow : most), value, threshold);
 	return true;
 }

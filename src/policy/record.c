@@ -115,7 +115,7 @@ static void over_params(struct tape *t, struct policy_params *p)
 	if (!t->writing)
 		policy_params_init(p);
 	for (i = 0; i < n && !t->bad; i++) {
-		info = t->writing ? policy_param_at(i) : NULL;
+		info = t->writing ? policy_param_at(i) : nullptr;
 		if (info) {
 			memcpy(name, info->name, strlen(info->name) + 1);
 			memcpy(&v, (const char *)p + info->offset, sizeof(v));

@@ -74,7 +74,7 @@ uint32_t draw_below(struct policy *p, uint32_t n)
 
 bool text_ok(const char *s, size_t cap)
 {
-	return memchr(s, 0, cap) != NULL;
+	return memchr(s, 0, cap) != nullptr;
 }
 
 bool name_ok(const char *s, size_t cap)

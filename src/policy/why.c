@@ -79,7 +79,7 @@ int policy_why(const struct policy *cp, const struct policy_id *id, struct polic
 	int64_t v, t;
 	enum policy_why why;
 
-	pr = id_ok(id) < 0 ? NULL : proc_find(p, id);
+	pr = id_ok(id) < 0 ? nullptr : proc_find(p, id);
 	if (!pr)
 		return -ENOENT;
 	why_process(p, pr, 0, &l);
@@ -95,7 +95,7 @@ int policy_why(const struct policy *cp, const struct policy_id *id, struct polic
 
 int policy_why_first(const struct policy *p, const struct policy_id *id, struct policy_reason *ret)
 {
-	const struct proc *pr = id_ok(id) < 0 ? NULL : proc_find(p, id);
+	const struct proc *pr = id_ok(id) < 0 ? nullptr : proc_find(p, id);
 	struct here here;
 	struct verdict v;
 	uint32_t i;

@@ -70,7 +70,7 @@ static int compile(enum own_program program)
 {
 	struct compiled *c = &compiled[program];
 	_cleanup_close_ int fd = memfd_create("filter", MFD_CLOEXEC);
-	scmp_filter_ctx ctx = fd < 0 ? NULL : seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
+	scmp_filter_ctx ctx = fd < 0 ? nullptr : seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
 	int r = ctx ? seccomp_attr_set(ctx, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ERRNO(ENOSYS)) : -errno;
 	ssize_t n;
 

@@ -94,13 +94,13 @@ void cgroup_missing(const struct cgroups *cg, char *buf, size_t cap)
 			       "there is no cgroup version 2: `down` must look for processes one by one\n");
 }
 
-/* Distinct mount points, the five of version 1 and then that of version 2. NULL at the end. */
+/* Distinct mount points, the five of version 1 and then that of version 2. nullptr at the end. */
 static const char *mount_point(const struct cgroups *cg, int i)
 {
 	if (i == CGROUP__MAX)
 		return *cg->v2 ? cg->v2 : "";
 	if (i > CGROUP__MAX)
-		return NULL;
+		return nullptr;
 	for (int j = 0; j < i; j++) {
 		if (strcmp(cg->v1[i], cg->v1[j]) == 0)
 			return "";
@@ -157,7 +157,7 @@ static void hand_down(const struct cgroups *cg, const char *dir)
 		if (k == CGROUP_FREEZER || !cg->v2_has[k])
 			continue;
 		(void)snprintf(word, sizeof(word), "+%s", names[k]);
-		(void)put(path, word, NULL); /* the limit's own file tells later whether it worked */
+		(void)put(path, word, nullptr); /* the limit's own file tells later whether it worked */
 	}
 }
 
@@ -178,8 +178,8 @@ int cgroup_make(const struct cgroups *cg, const char *sandbox, const char *node,
 
 		if (!*mount)
 			continue;
-		node_path(above, mount, sandbox, NULL, NULL);
-		node_path(path, mount, sandbox, node, NULL);
+		node_path(above, mount, sandbox, nullptr, nullptr);
+		node_path(path, mount, sandbox, node, nullptr);
 		if (i == CGROUP__MAX)
 			hand_down(cg, mount);
 		r = make_dir(above, e);
@@ -203,7 +203,7 @@ int cgroup_make(const struct cgroups *cg, const char *sandbox, const char *node,
 		char path[PATH_CAP];
 
 		node_path(path, *cg->v1[CGROUP_PIDS] ? cg->v1[CGROUP_PIDS] : cg->v2, sandbox, node, "pids.max");
-		(void)put(path, PIDS_MAX, NULL); /* protects the machine; the sandbox works without */
+		(void)put(path, PIDS_MAX, nullptr); /* protects the machine; the sandbox works without */
 	}
 	return 0;
 }
@@ -243,11 +243,11 @@ int cgroup_set_cpus(const struct cgroups *cg, const char *sandbox, const char *n
 		if (list) {
 			r = put(path, list, e);
 		} else if (*cg->v1[CGROUP_CPUSET]) {
-			node_path(above, mount, sandbox, NULL, NULL);
-			node_path(path, mount, sandbox, node, NULL);
+			node_path(above, mount, sandbox, nullptr, nullptr);
+			node_path(path, mount, sandbox, node, nullptr);
 			r = inherit_cpuset(above, path, e);
 		} else {
-			(void)put(path, "\n", NULL);
+			(void)put(path, "\n", nullptr);
 		}
 	}
 	if (r == 0 && *cg->v1[CGROUP_CPU]) {
@@ -289,7 +289,7 @@ double cgroup_get_cpus(const struct cgroups *cg, const char *sandbox, const char
 		node_path(path, cg->v2, sandbox, node, "cpu.max");
 	if (file_read_small(path, text, sizeof(text)) <= 0)
 		return 0;
-	return strtod(text, NULL) > 0 ? strtod(text, NULL) / PERIOD_US : 0;
+	return strtod(text, nullptr) > 0 ? strtod(text, nullptr) / PERIOD_US : 0;
 }
 
 uint64_t cgroup_get_memory(const struct cgroups *cg, const char *sandbox, const char *node)
@@ -303,7 +303,7 @@ uint64_t cgroup_get_memory(const struct cgroups *cg, const char *sandbox, const 
 		node_path(path, cg->v2, sandbox, node, "memory.max");
 	if (file_read_small(path, text, sizeof(text)) <= 0)
 		return 0;
-	v = strtoull(text, NULL, 10);
+	v = strtoull(text, nullptr, 10);
 	return v < MEMORY_NONE ? v : 0;
 }
 
@@ -352,7 +352,7 @@ int cgroup_freeze(const struct cgroups *cg, const char *sandbox, const char *nod
 		return r;
 	/* A guest that waits for an answer never counts as frozen, but it takes no step either. */
 	while (frozen_now(cg, sandbox, node) != frozen && clock_mono_ns() < deadline)
-		(void)poll(NULL, 0, 2);
+		(void)poll(nullptr, 0, 2);
 	return 0;
 }
 
@@ -364,7 +364,7 @@ static void thaw_tree(const char *path, bool v1, unsigned depth)
 
 	(void)snprintf(file, sizeof(file), "%.480s/%s", path, v1 ? "freezer.state" : "cgroup.freeze");
 	if (d)
-		(void)put(file, v1 ? "THAWED" : "0", NULL);
+		(void)put(file, v1 ? "THAWED" : "0", nullptr);
 	while (d && depth < DEPTH_MAX && (entry = readdir(d))) {
 		char below[PATH_CAP];
 
@@ -379,7 +379,7 @@ void cgroup_thaw_all(const struct cgroups *cg, const char *sandbox)
 	bool v1 = *cg->v1[CGROUP_FREEZER];
 	char path[PATH_CAP];
 
-	node_path(path, v1 ? cg->v1[CGROUP_FREEZER] : cg->v2, sandbox, NULL, NULL);
+	node_path(path, v1 ? cg->v1[CGROUP_FREEZER] : cg->v2, sandbox, nullptr, nullptr);
 	if (cgroup_has(cg, CGROUP_FREEZER))
 		thaw_tree(path, v1, 0);
 }
@@ -390,8 +390,8 @@ void cgroup_kill(const struct cgroups *cg, const char *sandbox)
 
 	if (!*cg->v2)
 		return;
-	node_path(path, cg->v2, sandbox, NULL, "cgroup.kill");
-	(void)put(path, "1", NULL);
+	node_path(path, cg->v2, sandbox, nullptr, "cgroup.kill");
+	(void)put(path, "1", nullptr);
 }
 
 /* Depth first: a group goes when its children are gone. The processes have ended, but the kernel may still hold it. */
@@ -417,7 +417,7 @@ static int remove_tree(const char *path, unsigned depth, uint64_t deadline)
 	while (rmdir(path) < 0 && errno != ENOENT) {
 		if (errno != EBUSY || clock_mono_ns() > deadline)
 			return -errno;
-		(void)poll(NULL, 0, 2);
+		(void)poll(nullptr, 0, 2);
 	}
 	return 0;
 }
@@ -433,7 +433,7 @@ int cgroup_remove(const struct cgroups *cg, const char *sandbox, uint64_t deadli
 
 		if (!*mount)
 			continue;
-		node_path(path, mount, sandbox, NULL, NULL);
+		node_path(path, mount, sandbox, nullptr, nullptr);
 		r = remove_tree(path, 0, deadline);
 		if (r < 0 && result == 0)
 			result = err_set(e, r, "the control group %s is left: %s", path, strerror(-r));

@@ -32,7 +32,7 @@ void cgroup_missing(const struct cgroups *cg, char *buf, size_t cap);
 int cgroup_make(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e) _must_check_;
 /* Moves the calling process into them. */
 int cgroup_enter(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e) _must_check_;
-/* list: processors that the node may use, NULL for all; cpus: quota in processors, 0 for none. */
+/* list: processors that the node may use, nullptr for all; cpus: quota in processors, 0 for none. */
 int cgroup_set_cpus(const struct cgroups *cg, const char *sandbox, const char *node, const char *list, double cpus,
 		    struct err *e) _must_check_;
 int cgroup_set_memory(const struct cgroups *cg, const char *sandbox, const char *node, uint64_t bytes,

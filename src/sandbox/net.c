@@ -39,7 +39,7 @@ static int make_netns(const struct sandbox *s, const char *node)
 	if (fd < 0)
 		return -errno;
 	(void)close(fd);
-	if (unshare(CLONE_NEWNET) < 0 || mount("/proc/self/ns/net", path, NULL, MS_BIND, NULL) < 0)
+	if (unshare(CLONE_NEWNET) < 0 || mount("/proc/self/ns/net", path, nullptr, MS_BIND, nullptr) < 0)
 		return -errno;
 	return 0;
 }
@@ -72,7 +72,7 @@ static int make_all_netns(const struct sandbox *s, struct err *e)
 
 static int ip_batch(const struct sandbox *s, const char *node, const char *commands, struct err *e)
 {
-	char *const argv[] = {(char *)"ip", (char *)"-batch", (char *)"-", NULL};
+	char *const argv[] = {(char *)"ip", (char *)"-batch", (char *)"-", nullptr};
 	char netns[SANDBOX_PATH_MAX];
 
 	sandbox_netns_path(s, node, netns, sizeof(netns));
@@ -81,7 +81,7 @@ static int ip_batch(const struct sandbox *s, const char *node, const char *comma
 
 static int make_bridge(const struct sandbox *s, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	size_t size;
 	FILE *f = open_memstream(&text, &size);
 
@@ -102,7 +102,7 @@ static int make_bridge(const struct sandbox *s, struct err *e)
 /* The bucket holds two of TCP's largest segments, which it would otherwise take apart. It counts no framing. */
 static int limit_sender(const struct sandbox *s, const char *node, struct err *e)
 {
-	char *const argv[] = {(char *)"tc", (char *)"-batch", (char *)"-", NULL};
+	char *const argv[] = {(char *)"tc", (char *)"-batch", (char *)"-", nullptr};
 	char netns[SANDBOX_PATH_MAX], text[160];
 
 	sandbox_netns_path(s, node, netns, sizeof(netns));
@@ -138,7 +138,8 @@ static int remove_covered(const char *path)
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		bool more = unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+		bool more = unshare(CLONE_NEWNS) == 0 &&
+			    mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
 
 		while (more) {
 			while (umount2(path, MNT_DETACH) == 0)
@@ -192,7 +193,7 @@ int net_cable(const struct sandbox *s, const struct sandbox_node *node, bool up,
 
 int net_loss(const struct sandbox *s, const struct sandbox_node *node, double percent, struct err *e)
 {
-	char *const argv[] = {(char *)"nft", (char *)"-f", (char *)"-", NULL};
+	char *const argv[] = {(char *)"nft", (char *)"-f", (char *)"-", nullptr};
 	char netns[SANDBOX_PATH_MAX], which[64], text[640];
 	int n;
 

@@ -66,7 +66,7 @@ static void exec_init(const struct sandbox *s, const struct sandbox_node *node)
 	int n = 0;
 
 	cgroup_probe(&cg);
-	sandbox_node_path(s, node, NULL, dir, sizeof(dir));
+	sandbox_node_path(s, node, nullptr, dir, sizeof(dir));
 	argv[n++] = (char *)"godwit";
 	argv[n++] = (char *)"sandbox-init";
 	argv[n++] = (char *)"--node";
@@ -84,7 +84,7 @@ static void exec_init(const struct sandbox *s, const struct sandbox_node *node)
 		(void)snprintf(bytes, sizeof(bytes), "--bytes=%llu", (unsigned long long)s->memory);
 		argv[n++] = bytes;
 	}
-	argv[n] = NULL;
+	argv[n] = nullptr;
 	(void)unsetenv("GODWIT_SOCKET");
 	(void)unsetenv("GODWIT_RUN");
 	(void)execv("/proc/self/exe", argv);
@@ -117,7 +117,7 @@ static void between(const struct sandbox *s, const struct sandbox_node *node, in
 	(void)sigemptyset(&none);
 	pid = fork();
 	if (pid == 0) {
-		(void)sigprocmask(SIG_SETMASK, &none, NULL);
+		(void)sigprocmask(SIG_SETMASK, &none, nullptr);
 		(void)signal(SIGINT, SIG_DFL);
 		(void)signal(SIGTERM, SIG_DFL);
 		(void)signal(SIGHUP, SIG_DFL);
@@ -167,7 +167,7 @@ int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struc
 		return err_set(e, -errno, "pipe: %s", strerror(errno));
 	}
 	up_in = up_pipe[0];
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	pid = fork();
 	if (pid == 0)
 		between(s, node, pid_pipe[1], up_pipe[1]);
@@ -181,7 +181,7 @@ int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struc
 	text[n > 0 ? n : 0] = '\0';
 	if (n <= 0 || text[0] == '-')
 		return err_set(e, -EIO, "%s: %s", node->name, n > 1 ? text + 1 : "cannot be started");
-	node->init = (pid_t)strtol(text, NULL, 10);
+	node->init = (pid_t)strtol(text, nullptr, 10);
 	node->ready = false;
 	node->ready_fd = take_fd(&up_in);
 	return write_pid(s, node, e);

@@ -20,11 +20,11 @@ int sandbox_sweep(struct sandbox *s, struct err *e)
 	/* the kernel's own kill comes first: it cannot be outrun by a process that forks */
 	cgroup_kill(&cg, s->group);
 	cgroup_thaw_all(&cg, s->group);
-	result = sandbox_kill_processes(s, NULL, deadline, e);
+	result = sandbox_kill_processes(s, nullptr, deadline, e);
 	/* go on after an error: the less is left, the better; the first sentence is kept */
-	r = cgroup_remove(&cg, s->group, deadline, result ? NULL : e);
+	r = cgroup_remove(&cg, s->group, deadline, result ? nullptr : e);
 	result = result ? result : r;
-	r = net_remove(s, result ? NULL : e);
+	r = net_remove(s, result ? nullptr : e);
 	return result ? result : r;
 }
 

@@ -65,7 +65,7 @@ void sandbox_release(struct sandbox *s)
 			(void)close(s->nodes[i].ready_fd);
 	}
 	free(s->nodes);
-	s->nodes = NULL;
+	s->nodes = nullptr;
 	s->n = 0;
 	if (s->lock >= 0)
 		(void)close(s->lock);
@@ -119,7 +119,7 @@ int sandbox_lock(struct sandbox *s, bool make, struct err *e)
 		if (clock_mono_ns() > deadline)
 			return err_set(e, -EEXIST, "another godwit sandbox command has been at work on \"%s\" for %d s",
 				       s->name, LOCK_SECONDS);
-		(void)poll(NULL, 0, 20);
+		(void)poll(nullptr, 0, 20);
 	}
 }
 
@@ -127,7 +127,7 @@ int sandbox_save(const struct sandbox *s, struct err *e)
 {
 	json_auto_t *j = json_pack("{s:s,s:i,s:f,s:I,s:i,s:s}", "name", s->name, "nodes", (int)s->n, "cpus", s->cpus,
 				   "memory", (json_int_t)s->memory, "pinned", (int)s->pinned, "programs", s->programs);
-	_cleanup_free_ char *text = j ? json_dumps(j, JSON_INDENT(1)) : NULL;
+	_cleanup_free_ char *text = j ? json_dumps(j, JSON_INDENT(1)) : nullptr;
 	char path[SANDBOX_PATH_MAX];
 	int r;
 
@@ -156,18 +156,18 @@ static pid_t read_init(const struct sandbox *s, const struct sandbox_node *node)
 
 int sandbox_load(struct sandbox *s, struct err *e)
 {
-	json_auto_t *j = NULL;
-	_cleanup_free_ char *text = NULL;
+	json_auto_t *j = nullptr;
+	_cleanup_free_ char *text = nullptr;
 	char path[SANDBOX_PATH_MAX];
 	json_int_t n;
 	int r;
 
 	(void)snprintf(path, sizeof(path), "%s/state.json", s->dir);
-	r = file_read_all(path, STATE_MAX, &text, NULL);
+	r = file_read_all(path, STATE_MAX, &text, nullptr);
 	if (r == -ENOENT && access(s->dir, F_OK) < 0)
 		return err_set(e, -ENOENT, "there is no sandbox \"%s\"; make one with: sudo godwit sandbox up",
 			       s->name);
-	j = r == 0 ? json_loads(text, 0, NULL) : NULL;
+	j = r == 0 ? json_loads(text, 0, nullptr) : nullptr;
 	n = json_integer_value(json_object_get(j, "nodes"));
 	if (n < 1 || n > SANDBOX_NODES_MAX)
 		return err_set(e, -EUCLEAN,
@@ -202,7 +202,7 @@ struct sandbox_node *sandbox_find(struct sandbox *s, const char *node, struct er
 	}
 	(void)err_reason(e, REASON_NO_SUCH_NODE, -ENOENT, "the sandbox has no node \"%.40s\"; it has n1 to n%u", node,
 			 s->n);
-	return NULL;
+	return nullptr;
 }
 
 int sandbox_node_socket(const struct sandbox_node *node, char *buf, size_t cap, struct err *e)
@@ -219,11 +219,11 @@ int sandbox_socket(const char *name, char *buf, size_t cap, struct err *e)
 {
 	_cleanup_(sandbox_release) struct sandbox s = {0};
 	const struct sandbox_node *node;
-	int r = sandbox_named(&s, NULL, e);
+	int r = sandbox_named(&s, nullptr, e);
 
 	if (r < 0)
 		return r;
-	if (sandbox_load(&s, NULL) < 0)
+	if (sandbox_load(&s, nullptr) < 0)
 		return err_reason(e, REASON_NO_SUCH_NODE, -ENOENT,
 				  "\"%.40s\" is no socket, and no sandbox with such a node runs here; on another "
 				  "machine, use: ssh %.40s godwit ...",
@@ -320,7 +320,7 @@ static size_t list_processes(const struct marks *m, bool wake, pid_t *pids, size
 	size_t n = 0;
 
 	while (d && (entry = readdir(d))) {
-		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(entry->d_name, nullptr, 10);
 
 		if (pid <= 1)
 			continue;
@@ -353,7 +353,7 @@ static void kill_one(pid_t pid, const struct marks *m)
 
 	if (fd < 0 || !belongs(pid, m))
 		return;
-	(void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
+	(void)syscall(SYS_pidfd_send_signal, fd, SIGKILL, nullptr, 0);
 	(void)poll(&p, 1, 20);
 }
 

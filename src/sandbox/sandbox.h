@@ -120,7 +120,7 @@ int sandbox_program(const char *programs, const char *name, char *buf, size_t ca
  * returns how many there are. */
 size_t sandbox_processes(const struct sandbox *s, const char *node, pid_t *pids, size_t cap);
 
-/* Runs a program with input on its stdin; netns: path or NULL. Its first line of complaint becomes the sentence. */
+/* Runs a program with input on its stdin; netns: path or nullptr. Its first line of complaint becomes the sentence. */
 int tool_run(char *const argv[], const char *input, const char *netns, unsigned seconds, struct err *e) _must_check_;
 
 #endif

@@ -67,7 +67,7 @@ static uint64_t wire_bytes(const uint8_t *bytes, size_t n)
 
 static void enqueue(const struct ethernet *all, struct port *p, const uint8_t *bytes, size_t n, uint64_t came_ns)
 {
-	struct frame *f = p->waiting + n <= PORT_BYTES ? malloc(sizeof(*f) + n) : NULL;
+	struct frame *f = p->waiting + n <= PORT_BYTES ? malloc(sizeof(*f) + n) : nullptr;
 
 	if (!f)
 		return;
@@ -83,7 +83,7 @@ static void enqueue(const struct ethernet *all, struct port *p, const uint8_t *b
 static void forward(struct ethernet *all, int from, const uint8_t *bytes, size_t n, uint64_t came_ns)
 {
 	const uint8_t *to = bytes + sizeof(struct virtio_net_hdr);
-	const struct port *only = NULL;
+	const struct port *only = nullptr;
 
 	for (struct port *p = all->ports; p < all->ports + all->n; p++) {
 		if (p->index == from)
@@ -161,7 +161,7 @@ static uint64_t send_due(int fd, struct port *p)
 			const struct timespec left = {(time_t)((next_ns - now) / NSEC_PER_SEC),
 						      (long)((next_ns - now) % NSEC_PER_SEC)};
 
-			(void)ppoll(&came, 1, next_ns == UINT64_MAX ? NULL : &left, NULL);
+			(void)ppoll(&came, 1, next_ns == UINT64_MAX ? nullptr : &left, nullptr);
 		}
 	}
 }
@@ -222,7 +222,7 @@ int switch_start(const struct sandbox *s, struct err *e)
 	if (pipe2(ends, O_CLOEXEC) < 0)
 		return err_set(e, -errno, "pipe: %s", strerror(errno));
 	told = ends[0];
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	pid = fork();
 	if (pid == 0)
 		become_switch(s, ends[1]);

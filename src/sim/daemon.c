@@ -278,7 +278,7 @@ static void do_move(struct sim *s, uint32_t node, const struct policy_action *a)
 
 static void tell_or_ask(struct sim *s, uint32_t node, uint32_t to, const struct policy_actions *act, unsigned ask)
 {
-	const struct policy_node *question[2] = {act->window[0], ask ? act->asked[ask - 1] : NULL};
+	const struct policy_node *question[2] = {act->window[0], ask ? act->asked[ask - 1] : nullptr};
 
 	if (ask)
 		gossip_to(s, node, to, question, 2, true);

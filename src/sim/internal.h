@@ -104,7 +104,7 @@ struct job {
 };
 
 struct node {
-	struct policy *policy; /* NULL: dead, or no daemons */
+	struct policy *policy; /* nullptr: dead, or no daemons */
 	struct policy_node entry; /* what is always the same in an entry of it */
 	bool up, joined; /* joined: later than the others */
 	uint32_t cpus_milli, speed, run; /* run: counts its lives */

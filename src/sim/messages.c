@@ -24,7 +24,7 @@ uint32_t node_of(const struct sim *s, const char *name)
 
 	if (name[0] != 'n')
 		return NOBODY;
-	v = strtoul(name + 1, NULL, 10);
+	v = strtoul(name + 1, nullptr, 10);
 	return v >= 1 && v <= s->n ? (uint32_t)v - 1 : NOBODY;
 }
 

@@ -32,7 +32,7 @@ static const struct sim_strategy strategies[] = {
 
 const struct sim_strategy *sim_strategy_at(unsigned i)
 {
-	return i < ARRAY_SIZE(strategies) ? &strategies[i] : NULL;
+	return i < ARRAY_SIZE(strategies) ? &strategies[i] : nullptr;
 }
 
 const struct sim_strategy *sim_strategy_find(const char *name)
@@ -42,7 +42,7 @@ const struct sim_strategy *sim_strategy_find(const char *name)
 	for (i = 0; i < ARRAY_SIZE(strategies); i++)
 		if (strcmp(strategies[i].name, name) == 0)
 			return &strategies[i];
-	return NULL;
+	return nullptr;
 }
 
 /* ---- the least loaded node: a tournament ----------------------------------------------------------------------- */

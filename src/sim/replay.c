@@ -15,7 +15,7 @@
 
 struct replay {
 	struct policy *policy;
-	FILE *rewritten; /* NULL: differences are errors */
+	FILE *rewritten; /* nullptr: differences are errors */
 	uint64_t began_ns; /* of the first record */
 	struct policy_record was, is;
 	struct policy_actions act;
@@ -248,7 +248,7 @@ static int replay(const uint8_t *bytes, size_t n, FILE *rewritten, struct sim_re
 
 int sim_replay(const uint8_t *bytes, size_t n, struct sim_replay *ret, struct err *e)
 {
-	return replay(bytes, n, NULL, ret, e);
+	return replay(bytes, n, nullptr, ret, e);
 }
 
 static int read_recording(const char *path, char **ret, size_t *ret_n, struct err *e)
@@ -260,7 +260,7 @@ static int read_recording(const char *path, char **ret, size_t *ret_n, struct er
 
 int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e)
 {
-	_cleanup_free_ char *bytes = NULL;
+	_cleanup_free_ char *bytes = nullptr;
 	size_t n;
 
 	if (read_recording(path, &bytes, &n, e) < 0)
@@ -271,7 +271,7 @@ int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e)
 /* `to` may be the only copy. */
 static int replace_recording(const char *to, const struct stat *st, const char *bytes, size_t n)
 {
-	_cleanup_free_ char *real = realpath(to, NULL);
+	_cleanup_free_ char *real = realpath(to, nullptr);
 
 	return real ? file_write_atomic(real, bytes, n, st->st_mode & ACCESSPERMS) : -errno;
 }
@@ -289,7 +289,7 @@ static int write_recording(const char *to, const char *bytes, size_t n)
 
 int sim_rewrite_file(const char *path, const char *to, struct err *e)
 {
-	_cleanup_free_ char *bytes = NULL, *anew = NULL;
+	_cleanup_free_ char *bytes = nullptr, *anew = nullptr;
 	uint8_t head[POLICY_RECORD_HEAD];
 	struct sim_replay done;
 	struct stat in, out;

@@ -118,7 +118,7 @@ static const struct {
 	double slowdown; /* as a part of that of MOSIX */
 } published[] = {
     {"MOSIX (preemptive)", "policy", 1},
-    {"enhanced PVM (placement by opportunity cost)", NULL, 9.795 / 8.557},
+    {"enhanced PVM (placement by opportunity cost)", nullptr, 9.795 / 8.557},
     {"PVM (round robin)", "round-robin", 1.68},
 };
 

@@ -20,7 +20,7 @@ static const struct sim_metric metrics[] = {
 
 const struct sim_metric *sim_metric_at(unsigned i)
 {
-	return i < ARRAY_SIZE(metrics) ? &metrics[i] : NULL;
+	return i < ARRAY_SIZE(metrics) ? &metrics[i] : nullptr;
 }
 
 double sim_metric_of(const struct sim_result *r, const struct sim_metric *m)
@@ -57,7 +57,7 @@ static void look_at_loads(struct sim *s)
 	p.average = cap > 0 ? jobs / cap : 0;
 	if (s->n_points == s->cap_points) {
 		uint32_t more = s->cap_points ? 2 * s->cap_points : 256;
-		struct sim_point *points = more <= POINTS_MAX ? realloc(s->points, more * sizeof(*points)) : NULL;
+		struct sim_point *points = more <= POINTS_MAX ? realloc(s->points, more * sizeof(*points)) : nullptr;
 
 		if (!points)
 			return; /* a picture needs no more */
@@ -107,7 +107,7 @@ static bool would_gain(const struct job *j, const struct node *from, const struc
 /* Nothing is wasted while the port of a job's home is busy. */
 static void look_for_waste(struct sim *s)
 {
-	const struct node *idle = NULL;
+	const struct node *idle = nullptr;
 	bool wastes = false;
 
 	for (const struct node *n = s->nodes; n < s->nodes + s->n; n++)

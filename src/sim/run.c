@@ -243,7 +243,7 @@ int sim_run(const struct sim_scenario *sc, const struct sim_strategy *how, uint6
 
 	if (!s)
 		return err_set(e, -ENOMEM, "out of memory");
-	*ret = (struct sim_result){.slowdowns = NULL};
+	*ret = (struct sim_result){.slowdowns = nullptr};
 	s->sc = *sc;
 	s->how = how;
 	s->seed = seed;

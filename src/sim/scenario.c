@@ -103,13 +103,13 @@ static int bounded(const struct key *k, const struct sim_value *v, struct err *e
 	return 0;
 }
 
-/* Cuts the next word off; NULL behind the last. */
+/* Cuts the next word off; nullptr behind the last. */
 static char *next_word(char **at)
 {
 	char *w = *at + strspn(*at, " \t");
 
 	if (!*w)
-		return NULL;
+		return nullptr;
 	*at = w + strcspn(w, " \t");
 	if (**at)
 		*(*at)++ = '\0';
@@ -168,7 +168,7 @@ static void *section_at(struct sim_scenario *s, enum section section)
 	case S_model:
 		return &s->model;
 	default:
-		return NULL;
+		return nullptr;
 	}
 }
 
@@ -310,7 +310,7 @@ int sim_scenario_parse(const char *name, const char *text, struct sim_scenario *
 
 int sim_scenario_read(const char *path, struct sim_scenario *ret, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct err why = {0};
 
 	if (text_read(path, FILE_MAX, &text, &why) < 0)

@@ -89,11 +89,11 @@ struct sim_strategy {
 	enum sim_place place;
 	bool moves; /* the policies may move what runs */
 	bool one_machine; /* the whole cluster is one machine */
-	const char *set; /* policy parameters, as for sim_scenario_set(), or NULL */
+	const char *set; /* policy parameters, as for sim_scenario_set(), or nullptr */
 };
 
-const struct sim_strategy *sim_strategy_at(unsigned i); /* NULL behind the last */
-const struct sim_strategy *sim_strategy_find(const char *name); /* NULL: there is none */
+const struct sim_strategy *sim_strategy_at(unsigned i); /* nullptr behind the last */
+const struct sim_strategy *sim_strategy_find(const char *name); /* nullptr: there is none */
 static inline bool sim_strategy_has_daemons(const struct sim_strategy *s)
 {
 	return s->place == SIM_BY_POLICY || s->moves;
@@ -120,7 +120,7 @@ struct sim_metric {
 	size_t offset; /* of the double in struct sim_result */
 };
 
-const struct sim_metric *sim_metric_at(unsigned i); /* NULL behind the last */
+const struct sim_metric *sim_metric_at(unsigned i); /* nullptr behind the last */
 double sim_metric_of(const struct sim_result *r, const struct sim_metric *m); /* NAN: does not apply */
 
 /* Runs it once. -ENOMEM; -EINVAL when the scenario, with its numbers drawn, makes no sense. */

@@ -30,9 +30,9 @@ static const struct seg *target_of(const struct cover *c, const struct seg *s, u
 		if (at == off)
 			return &c->l->seg[target];
 		if (at > off)
-			return NULL;
+			return nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Where the pointers of a struct lie that the kernel reads. What else is in it must come as it was sent: with an
@@ -126,7 +126,7 @@ static bool mmsg_covered(const struct cover *c, const struct seg *s, uint64_t co
 static bool ethtool_covered(const struct cover *c, const struct seg *s)
 {
 	unsigned k = 0;
-	const struct seg *t = long_enough(s, IFREQ_SIZE, SEG_IN | SEG_OUT) ? target_of(c, s, IFREQ_DATA, &k) : NULL;
+	const struct seg *t = long_enough(s, IFREQ_SIZE, SEG_IN | SEG_OUT) ? target_of(c, s, IFREQ_DATA, &k) : nullptr;
 
 	return t && !t->nfix && long_enough(t, ETHTOOL_CMD_SIZE, SEG_IN | SEG_OUT) &&
 	       seg_get32(t->data) == ETHTOOL_CMD_GSET;
@@ -252,7 +252,7 @@ int sysc_covered(unsigned nr, const uint64_t args[6], const uint8_t *segments, s
 		const struct sysc_arg *a = sysc_arg_of(row, which, i);
 		bool memory = i < row->detail->nargs && sysc_arg_is_memory(a) && args[i];
 
-		if (!memory ? c.of_arg[i] != NULL : !c.of_arg[i] || !arg_covered(&c, c.of_arg[i], a))
+		if (!memory ? c.of_arg[i] != nullptr : !c.of_arg[i] || !arg_covered(&c, c.of_arg[i], a))
 			return -EPERM;
 	}
 	return 0;

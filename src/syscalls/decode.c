@@ -21,7 +21,7 @@ struct decoder {
 	size_t answer_len;
 };
 
-/* What came back for the guest's address addr: its bytes, NULL when nothing did. */
+/* What came back for the guest's address addr: its bytes, nullptr when nothing did. */
 static const uint8_t *find_answer(const struct decoder *d, uint64_t addr, size_t *ret_len)
 {
 	size_t off = 0;
@@ -37,13 +37,13 @@ static const uint8_t *find_answer(const struct decoder *d, uint64_t addr, size_t
 		}
 		off += ANSWER_HEAD + len;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* The best view of a segment's memory: as it was after the call if it was written, else as it was before. */
 static const uint8_t *content(const struct decoder *d, const struct seg *s, size_t *ret_len)
 {
-	const uint8_t *p = s->dir & SEG_OUT ? find_answer(d, s->addr, ret_len) : NULL;
+	const uint8_t *p = s->dir & SEG_OUT ? find_answer(d, s->addr, ret_len) : nullptr;
 
 	if (!p && s->data) {
 		p = s->data;
@@ -157,7 +157,7 @@ static const struct seg *segment_of(const struct decoder *d, unsigned arg)
 		if (d->segs->seg[i].arg == arg)
 			return &d->segs->seg[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void put_arg(const struct decoder *d, const struct sysc_case *c, const struct sysc_arg *a, unsigned i,
@@ -187,7 +187,7 @@ void sysc_decode(unsigned nr, const uint64_t args[6], const uint8_t *segments, s
 	SEG_UNINITIALIZED struct seg_list segs;
 	struct line l = {line, cap, 0};
 	struct decoder d = {&l, &segs, answer, answer_len};
-	const struct sysc_case *c = NULL;
+	const struct sysc_case *c = nullptr;
 	unsigned nargs = row ? row->detail->nargs : 6;
 
 	if (cap == 0)

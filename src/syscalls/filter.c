@@ -23,7 +23,7 @@
 
 struct range {
 	unsigned start; /* up to the next range's start */
-	const struct sysc_row *row; /* tests of this row; NULL: one action for all */
+	const struct sysc_row *row; /* tests of this row; nullptr: one action for all */
 	uint32_t action;
 };
 
@@ -51,7 +51,7 @@ static int emit(struct program *p, uint16_t code, uint32_t k, uint8_t jt, uint8_
 
 static int add_range(struct program *p, unsigned start, const struct sysc_row *row, uint32_t action)
 {
-	const struct range *last = p->nranges ? &p->range[p->nranges - 1] : NULL;
+	const struct range *last = p->nranges ? &p->range[p->nranges - 1] : nullptr;
 
 	if (last && !last->row && !row && last->action == action)
 		return 0;
@@ -78,22 +78,22 @@ static int make_ranges(struct program *p)
 	int r = 0;
 
 	for (unsigned nr = 0; nr <= sysc_max() && r == 0; nr++) {
-		const struct sysc_row *row = p->f.first_lacking && nr >= p->f.first_lacking ? NULL : sysc_row(nr);
+		const struct sysc_row *row = p->f.first_lacking && nr >= p->f.first_lacking ? nullptr : sysc_row(nr);
 
 		if (row && p->f.objects.end && sysc_is(nr, (const uint64_t[6]){0}) == SYSC_IS_FUTEX2)
-			row = NULL;
+			row = nullptr;
 		if (is_trapped(p, nr))
-			r = add_range(p, nr, NULL, SECCOMP_RET_TRAP);
+			r = add_range(p, nr, nullptr, SECCOMP_RET_TRAP);
 		else if (row && is_tested(row, p))
 			r = add_range(p, nr, row, 0);
 		else if (row && row->cls == SYSC_NATIVE)
-			r = add_range(p, nr, NULL, SECCOMP_RET_ALLOW);
+			r = add_range(p, nr, nullptr, SECCOMP_RET_ALLOW);
 		else
-			r = add_range(p, nr, NULL, SECCOMP_RET_USER_NOTIF);
+			r = add_range(p, nr, nullptr, SECCOMP_RET_USER_NOTIF);
 	}
 	if (r == 0)
-		r = add_range(p, sysc_max() + 1, NULL, p->f.refused ? SECCOMP_RET_TRAP : SECCOMP_RET_USER_NOTIF);
-	return r < 0 ? r : add_range(p, 1U << 31, NULL, SECCOMP_RET_ERRNO | ENOSYS);
+		r = add_range(p, sysc_max() + 1, nullptr, p->f.refused ? SECCOMP_RET_TRAP : SECCOMP_RET_USER_NOTIF);
+	return r < 0 ? r : add_range(p, 1U << 31, nullptr, SECCOMP_RET_ERRNO | ENOSYS);
 }
 
 /* Goes on when the 64-bit word at this place of struct seccomp_data is the value, else `skip` instructions further. */

@@ -23,7 +23,7 @@
 
 const struct sysc_row *sysc_row(unsigned nr)
 {
-	return nr < sysc_row_count && sysc_rows[nr].name ? &sysc_rows[nr] : NULL;
+	return nr < sysc_row_count && sysc_rows[nr].name ? &sysc_rows[nr] : nullptr;
 }
 
 unsigned sysc_max(void)
@@ -54,7 +54,7 @@ int sysc_number(const char *name)
 enum sysc_meaning sysc_is(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_case *c = NULL;
+	const struct sysc_case *c = nullptr;
 
 	if (!row)
 		return SYSC_IS_OTHER;
@@ -108,7 +108,7 @@ int sysc_may_block(unsigned nr)
 struct sysc_transfer sysc_transfer(unsigned nr)
 {
 	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_detail *d = row ? row->detail : NULL;
+	const struct sysc_detail *d = row ? row->detail : nullptr;
 
 	if (!d || (!d->reads && !d->writes))
 		return (struct sysc_transfer){0};
@@ -164,7 +164,7 @@ const struct sysc_kept *sysc_kept(unsigned nr)
 		if (all[i].nr == nr)
 			return &all[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 uint64_t sysc_kept_bytes(const struct sysc_kept *k, const uint64_t args[6])
@@ -298,7 +298,7 @@ unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const s
 {
 	const struct sysc_detail *d = row->detail;
 
-	*ret_case = NULL;
+	*ret_case = nullptr;
 	for (unsigned i = 0; i < d->ncases; i++) {
 		if (d->cases[i].cls != CASE_SEMAPHORE && case_holds(&d->cases[i], args)) {
 			*ret_case = &d->cases[i];
@@ -316,7 +316,7 @@ const struct sysc_case *sysc_object_case(const struct sysc_row *row, const uint6
 		if (c->cls == CASE_SEMAPHORE && case_holds(c, args))
 			return c;
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool sysc_suits_object(unsigned nr, const uint64_t args[6])

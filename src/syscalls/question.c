@@ -58,11 +58,11 @@ static bool read_argument(const struct sysc_arg *a, uint64_t value, const uint64
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6])
 {
 	const struct sysc_row *row = sysc_row(nr);
-	const struct sysc_detail *d = row && row->detail->current ? row->detail : NULL;
+	const struct sysc_detail *d = row && row->detail->current ? row->detail : nullptr;
 	struct sysc_question q = {.fd = AT_FDCWD, .mask = STATX_BASIC_STATS};
 
 	for (unsigned i = 0; d && i < d->nargs; i++)
-		d = read_argument(&d->arg[i], args[i], args, &q) ? d : NULL;
+		d = read_argument(&d->arg[i], args[i], args, &q) ? d : nullptr;
 	if (!d || (q.flags & ~meanings[d->is].permitted))
 		return (struct sysc_question){0};
 	q.asks = meanings[d->is].asks;
@@ -89,5 +89,5 @@ const uint8_t *sysc_answer_bytes(const uint8_t *answer, size_t *n)
 	bool one = *n > ANSWER_HEAD && seg_get32(answer + 8) == *n - ANSWER_HEAD;
 
 	*n = one ? *n - ANSWER_HEAD : 0;
-	return one ? answer + ANSWER_HEAD : NULL;
+	return one ? answer + ANSWER_HEAD : nullptr;
 }

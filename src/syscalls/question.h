@@ -32,7 +32,7 @@ struct sysc_question {
 struct sysc_question sysc_question(unsigned nr, const uint64_t args[6]);
 bool sysc_alters(unsigned nr); /* may the process be let in elsewhere after the call? */
 bool sysc_enters(unsigned nr); /* may it have another working directory? */
-/* The bytes in the answer of a call that writes one buffer, and in *n how many; NULL: it is no such answer. */
+/* The bytes in the answer of a call that writes one buffer, and in *n how many; nullptr: it is no such answer. */
 const uint8_t *sysc_answer_bytes(const uint8_t *answer, size_t *n);
 
 #endif

@@ -222,7 +222,7 @@ static int plan_iov(struct builder *b, uint8_t arg, uint64_t addr, uint64_t coun
 	return array;
 }
 
-/* One pointer of a struct: a segment of len bytes at ptr and its fix-up. 0 when ptr is NULL, -errno. On the way out
+/* One pointer of a struct: a segment of len bytes at ptr and its fix-up. 0 when ptr is nullptr, -errno. On the way out
  * the length lies in the struct itself, at len_off. */
 static int plan_member(struct builder *b, int parent, uint32_t ptr_off, uint64_t ptr, uint64_t len, uint8_t dir,
 		       uint16_t len_off)
@@ -467,7 +467,7 @@ static int plan_arg(struct builder *b, const struct sysc_arg *a, uint8_t i)
 static void resolve_lengths(struct builder *b)
 {
 	for (unsigned i = 0; i < 6; i++) {
-		struct seg *s = b->of_arg[i] < 0 ? NULL : &b->seg[b->of_arg[i]].s;
+		struct seg *s = b->of_arg[i] < 0 ? nullptr : &b->seg[b->of_arg[i]].s;
 
 		if (!s || s->rule != RULE_LEN || !(s->dir & SEG_OUT))
 			continue;

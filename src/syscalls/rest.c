@@ -50,9 +50,9 @@ static const struct row *find(unsigned nr, const uint64_t args[6])
 		/* Others have enough with what is there. */
 		return rows[i].on != SYSC_ON_SOCKET || (args[rows[i].flags] & (MSG_WAITALL | MSG_PEEK)) == MSG_WAITALL
 			   ? &rows[i]
-			   : NULL;
+			   : nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 enum sysc_on sysc_goes_on(unsigned nr, const uint64_t args[6])

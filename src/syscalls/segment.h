@@ -39,7 +39,7 @@ struct seg {
 	uint32_t strings; /* SEG_STRINGS: how many */
 	uint32_t off; /* in the scratch memory */
 	const uint8_t *fix; /* nfix times u32 offset, u32 target segment */
-	const uint8_t *data; /* len bytes when dir has SEG_IN, else NULL */
+	const uint8_t *data; /* len bytes when dir has SEG_IN, else nullptr */
 };
 
 struct seg_list {
@@ -52,7 +52,7 @@ struct seg_list {
 /* Parses and lays out. 0, or -EPROTO when anything is not as a faithful sender writes it. */
 int seg_parse(const uint8_t *p, size_t n, struct seg_list *l);
 
-/* Bytes of so many pointers, and of the NULL that ends them. */
+/* Bytes of so many pointers, and of the nullptr that ends them. */
 static inline uint64_t seg_pointers(uint64_t strings)
 {
 	return 8 * (strings + 1);

@@ -108,7 +108,7 @@ void line_bytes(struct line *l, const uint8_t *p, size_t n, bool is_string)
 	}
 	line_put(l, "\"");
 	for (size_t i = 0; i < shown; i++) {
-		const char *at = p[i] ? strchr(escaped, p[i]) : NULL;
+		const char *at = p[i] ? strchr(escaped, p[i]) : nullptr;
 
 		if (at)
 			line_put(l, "\\%c", letters[at - escaped]);
@@ -122,7 +122,7 @@ void line_bytes(struct line *l, const uint8_t *p, size_t n, bool is_string)
 	line_put(l, shown < n ? "\"..." : "\"");
 }
 
-/* Flags joined by |. first: a name for what the caller has taken out of v, or NULL. */
+/* Flags joined by |. first: a name for what the caller has taken out of v, or nullptr. */
 static void put_flags(struct line *l, const struct symbol *s, unsigned n, uint32_t v, const char *first)
 {
 	const char *sep = "";
@@ -177,7 +177,7 @@ static void put_socktype(struct line *l, uint32_t v)
 
 static void put_signal(struct line *l, uint32_t v)
 {
-	const char *name = v && v < 32 ? sigabbrev_np((int)v) : NULL;
+	const char *name = v && v < 32 ? sigabbrev_np((int)v) : nullptr;
 
 	if (name)
 		line_put(l, "SIG%s", name);
@@ -196,7 +196,7 @@ static void put_dirfd(struct line *l, uint32_t v)
 static void put_accmode(struct line *l, uint32_t v)
 {
 	if (v)
-		put_flags(l, accmodes, ARRAY_SIZE(accmodes), v, NULL);
+		put_flags(l, accmodes, ARRAY_SIZE(accmodes), v, nullptr);
 	else
 		line_put(l, "F_OK");
 }
@@ -204,7 +204,7 @@ static void put_accmode(struct line *l, uint32_t v)
 static void put_prot(struct line *l, uint32_t v)
 {
 	if (v)
-		put_flags(l, prots, ARRAY_SIZE(prots), v, NULL);
+		put_flags(l, prots, ARRAY_SIZE(prots), v, nullptr);
 	else
 		line_put(l, "PROT_NONE");
 }
@@ -246,9 +246,9 @@ void line_value(struct line *l, enum arg_show show, uint64_t value)
 	case SHOW_PROT:
 		return put_prot(l, v);
 	case SHOW_MAPFLAGS:
-		return put_flags(l, mapflags, ARRAY_SIZE(mapflags), v, NULL);
+		return put_flags(l, mapflags, ARRAY_SIZE(mapflags), v, nullptr);
 	case SHOW_ATFLAGS:
-		return put_flags(l, atflags, ARRAY_SIZE(atflags), v, NULL);
+		return put_flags(l, atflags, ARRAY_SIZE(atflags), v, nullptr);
 	case SHOW_WHENCE:
 		return put_name(l, whences, ARRAY_SIZE(whences), v);
 	case SHOW_FAMILY:
@@ -256,11 +256,11 @@ void line_value(struct line *l, enum arg_show show, uint64_t value)
 	case SHOW_SOCKTYPE:
 		return put_socktype(l, v);
 	case SHOW_MSGFLAGS:
-		return put_flags(l, msgflags, ARRAY_SIZE(msgflags), v, NULL);
+		return put_flags(l, msgflags, ARRAY_SIZE(msgflags), v, nullptr);
 	case SHOW_ACCMODE:
 		return put_accmode(l, v);
 	case SHOW_WAITOPTS:
-		return put_flags(l, waitopts, ARRAY_SIZE(waitopts), v, NULL);
+		return put_flags(l, waitopts, ARRAY_SIZE(waitopts), v, nullptr);
 	default:
 		return put_number(l, show, value);
 	}

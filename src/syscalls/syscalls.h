@@ -50,7 +50,7 @@ struct sysc_row {
 	const struct sysc_detail *detail;
 };
 
-/* The row of call nr, NULL for a number that the table does not have (treated as SYSC_HOME). */
+/* The row of call nr, nullptr for a number that the table does not have (treated as SYSC_HOME). */
 const struct sysc_row *sysc_row(unsigned nr);
 unsigned sysc_max(void); /* highest number in the table */
 const char *sysc_name(unsigned nr); /* "syscall_999" in a static buffer for unknown numbers */
@@ -63,7 +63,7 @@ struct sysc_memory {
 	int (*read)(void *ctx, uint64_t addr, void *p, size_t n);
 	int (*write)(void *ctx, uint64_t addr, const void *p, size_t n);
 	void *ctx;
-	/* May all of it be written? NULL: it is not looked at. */
+	/* May all of it be written? nullptr: it is not looked at. */
 	bool (*writable)(void *ctx, uint64_t addr, size_t n);
 };
 
@@ -219,7 +219,7 @@ struct sysc_kept {
 	size_t size;
 	bool in; /* the call reads it, and nothing else */
 };
-const struct sysc_kept *sysc_kept(unsigned nr); /* NULL: the call has none */
+const struct sysc_kept *sysc_kept(unsigned nr); /* nullptr: the call has none */
 uint64_t sysc_kept_bytes(const struct sysc_kept *k, const uint64_t args[6]);
 
 /* A call of the family of read(2) or write(2). Its first argument is the descriptor; all is false for any other. */
@@ -236,7 +236,7 @@ struct sysc_transfer sysc_transfer_made(unsigned nr, const uint64_t args[6]);
 /* True when the call does nothing but to wait, until it is done at once: interrupted and made again with the time that
  * is left it is the same call for whoever made it. */
 bool sysc_waits(unsigned nr);
-/* Does it only look whether descriptors are ready, with a timeout of 0 ms? args NULL: can it? */
+/* Does it only look whether descriptors are ready, with a timeout of 0 ms? args nullptr: can it? */
 bool sysc_polls(unsigned nr, const uint64_t args[6]);
 bool sysc_did_nothing(unsigned nr, int64_t ret); /* it gave EINTR, and may be made again */
 bool sysc_is_passive(unsigned nr); /* it only waits for others, or receives from them */

@@ -30,7 +30,7 @@ enum arg_kind {
 	ARG_CAPS, /* capget's data: as long as the version in its header says */
 	ARG_IFCONF, /* struct ifconf */
 	ARG_ETHTOOL, /* struct ifreq that points to struct ethtool_cmd */
-	ARG_STRINGS, /* pointers to strings, NULL after the last */
+	ARG_STRINGS, /* pointers to strings, nullptr after the last */
 };
 
 /* Sizes, and offsets of the pointers: netdevice(7) and linux/ethtool.h. */
@@ -118,7 +118,7 @@ struct sysc_case {
 	uint8_t cls;
 	uint8_t nconds;
 	struct sysc_cond cond[3];
-	const struct sysc_arg *arg[6]; /* NULL: as in the row */
+	const struct sysc_arg *arg[6]; /* nullptr: as in the row */
 	bool early; /* besides the flags of its row */
 	uint8_t is, undo; /* enum sysc_meaning, enum sysc_undo */
 };
@@ -136,16 +136,16 @@ struct sysc_detail {
 	struct sysc_arg arg[6];
 };
 
-/* Generated. Indexed by number; name is NULL where there is no row. */
+/* Generated. Indexed by number; name is nullptr where there is no row. */
 extern const struct sysc_row sysc_rows[];
 extern const unsigned sysc_row_count;
 
-/* The class that holds for these arguments (memory not looked at) and, in *ret_case, the case or NULL. Returns an
+/* The class that holds for these arguments (memory not looked at) and, in *ret_case, the case or nullptr. Returns an
  * enum sysc_class or CASE_ASK. */
 unsigned sysc_decide(const struct sysc_row *row, const uint64_t args[6], const struct sysc_case **ret_case);
-const struct sysc_case *sysc_object_case(const struct sysc_row *row, const uint64_t args[6]); /* or NULL */
+const struct sysc_case *sysc_object_case(const struct sysc_row *row, const uint64_t args[6]); /* or nullptr */
 
-/* Argument i of the call under the given case (may be NULL); i < nargs. */
+/* Argument i of the call under the given case (may be nullptr); i < nargs. */
 const struct sysc_arg *sysc_arg_of(const struct sysc_row *row, const struct sysc_case *c, unsigned i);
 
 /* Does the argument point to memory that travels in a segment? */

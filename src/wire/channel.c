@@ -43,12 +43,12 @@ void *table_with_fd(void *v, size_t *n, size_t entry_bytes, int fd)
 	size_t more = 2 * (size_t)fd + 16;
 
 	if ((unsigned)fd >= WATCH_FDS)
-		return NULL;
+		return nullptr;
 	if ((size_t)fd < *n)
 		return v;
 	v = reallocarray(v, more, entry_bytes);
 	if (!v)
-		return NULL;
+		return nullptr;
 	memset((char *)v + *n * entry_bytes, 0, (more - *n) * entry_bytes);
 	*n = more;
 	return v;

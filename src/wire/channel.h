@@ -43,7 +43,7 @@ struct channel_entry {
 uint64_t channel_room_for(enum channel_type type, uint64_t bytes);
 uint64_t channel_write_within(enum channel_type type, uint64_t room); /* a write that takes no more */
 uint64_t channel_ahead_most(enum channel_type type); /* bytes that home sends beyond what was read */
-/* Grows a table of *n entries, by zeros, until it has one for the descriptor. NULL: it is as it was. */
+/* Grows a table of *n entries, by zeros, until it has one for the descriptor. nullptr: it is as it was. */
 void *table_with_fd(void *v, size_t *n, size_t entry_bytes, int fd);
 const char *channel_type_name(enum channel_type type); /* "pipe", "unix", "tcp" or "unknown" */
 

@@ -34,14 +34,14 @@ struct sizer {
 	bool reserve; /* bytes without data are space that the caller fills later */
 };
 
-/* The next n bytes, or NULL. An empty range is never NULL in a good reader of at least one byte. */
+/* The next n bytes, or nullptr. An empty range is never nullptr in a good reader of at least one byte. */
 static inline const uint8_t *take(struct reader *r, size_t n)
 {
 	const uint8_t *p = r->p;
 
 	if (r->bad || n > r->left) {
 		r->bad = true;
-		return NULL;
+		return nullptr;
 	}
 	if (n) {
 		r->p += n;
@@ -91,7 +91,7 @@ static inline uint8_t *put_u64x6(uint8_t *p, const uint64_t v[6])
 
 static inline struct wire_bytes get_range(struct reader *r, size_t n, size_t max)
 {
-	struct wire_bytes b = {NULL, 0};
+	struct wire_bytes b = {nullptr, 0};
 
 	if (n > max)
 		r->bad = true;

@@ -293,7 +293,7 @@ int wire_{g.name}_decode(struct wire_{g.name} *ret, const uint8_t *body, size_t 
 	uint8_t *p;
 	int r;
 
-	t.{g.fields[-1].name} = (struct wire_bytes){{NULL, n}};
+	t.{g.fields[-1].name} = (struct wire_bytes){{nullptr, n}};
 	size_{g.name}(&s, &t);
 	r = codec_frame(out, {g.constant}, &s, &p);
 	if (r < 0)
@@ -337,7 +337,7 @@ static const struct row *row_of(unsigned type)
 		else
 			b = i;
 	}}
-	return NULL;
+	return nullptr;
 }}
 
 const char *wire_type_name(unsigned type)

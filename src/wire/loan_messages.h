@@ -92,7 +92,7 @@ void loan_tags_read(struct loan_tags *ret, struct wire_list attributes);
 /* Each appends its message. -ENOMEM */
 int loan_put_grant(struct buf *out, uint64_t seq, const struct loan *l, const struct loan_tags *t) _must_check_;
 int loan_put_return(struct buf *out, uint32_t id, enum loan_how how,
-		    const struct loan_tags *t) _must_check_; /* or NULL */
+		    const struct loan_tags *t) _must_check_; /* or nullptr */
 /* The kind may be one that loans.def lacks. -EPROTO */
 int loan_grant_read(struct loan_grant *ret, const uint8_t *body, size_t n) _must_check_;
 

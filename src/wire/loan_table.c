@@ -63,18 +63,18 @@ struct loan *loan_by_fd(const struct loan_table *t, unsigned kinds, int fd)
 {
 	for (size_t i = 0; i < t->n; i++) {
 		if (loan_has_fd(t->v[i], fd))
-			return kinds & LOANS_OF(t->v[i]->kind) ? t->v[i] : NULL;
+			return kinds & LOANS_OF(t->v[i]->kind) ? t->v[i] : nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct loan *loan_by_id(const struct loan_table *t, unsigned kinds, uint32_t id)
 {
 	for (size_t i = 0; id && i < t->n; i++) {
 		if (t->v[i]->id == id)
-			return kinds & LOANS_OF(t->v[i]->kind) ? t->v[i] : NULL;
+			return kinds & LOANS_OF(t->v[i]->kind) ? t->v[i] : nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* From the last to the first: one that is removed gives its place to one that has had its turn. */
@@ -86,7 +86,7 @@ struct loan *loan_next(const struct loan_table *t, unsigned kinds, size_t *curso
 			return t->v[i];
 	}
 	*cursor = 1;
-	return NULL;
+	return nullptr;
 }
 
 size_t loan_count(const struct loan_table *t, unsigned kinds)

@@ -74,10 +74,10 @@ bool loan_ends_at(enum loan_kind kind, unsigned events);
 int loan_add(struct loan_table *t, struct loan *l) _must_check_;
 void loan_remove(struct loan_table *t, const struct loan *l);
 void loan_table_release(struct loan_table *t);
-/* NULL: there is none of these kinds. */
+/* nullptr: there is none of these kinds. */
 struct loan *loan_by_fd(const struct loan_table *t, unsigned kinds, int fd);
 struct loan *loan_by_id(const struct loan_table *t, unsigned kinds, uint32_t id);
-/* The next of these kinds, or NULL. *cursor is 0 at first. The one that was returned last may be removed. */
+/* The next of these kinds, or nullptr. *cursor is 0 at first. The one that was returned last may be removed. */
 struct loan *loan_next(const struct loan_table *t, unsigned kinds, size_t *cursor);
 size_t loan_count(const struct loan_table *t, unsigned kinds);
 

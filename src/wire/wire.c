@@ -120,7 +120,7 @@ int wire_preamble_decode(const uint8_t buf[WIRE_PREAMBLE_SIZE], struct wire_prea
 int checkpoint_share_parse(const char *text)
 {
 	size_t digits = strspn(text, "0123456789");
-	long percent = strtol(text, NULL, 10);
+	long percent = strtol(text, nullptr, 10);
 
 	if (!digits || (text[digits] && strcmp(text + digits, "%") != 0) || percent > CHECKPOINT_PERCENT_MAX)
 		return -EINVAL;

@@ -40,7 +40,7 @@ struct wire_bytes {
 };
 
 /*
- * A list field. To encode: items is an array of count structs of the element's type. Decoded: items is NULL and
+ * A list field. To encode: items is an array of count structs of the element's type. Decoded: items is nullptr and
  * data/len are the elements as they came, already validated; wire_NAME_next() reads them. Either form may be encoded
  * and iterated. data/len must come from a decoder.
  */
@@ -182,7 +182,7 @@ int wire_frame_decode(struct wire_msg *ret, const uint8_t *p, size_t n) _must_ch
 /* Appends a frame as it came. -ENOMEM */
 int wire_pass_on(const struct wire_header *h, const uint8_t *body, struct buf *out) _must_check_;
 
-const char *wire_type_name(unsigned type); /* "CALL"; "?" when unknown. Never NULL. */
+const char *wire_type_name(unsigned type); /* "CALL"; "?" when unknown. Never nullptr. */
 unsigned wire_type_from(unsigned type); /* bits of enum wire_from; 0 when unknown */
 uint32_t wire_type_max(unsigned type); /* the longest body in bytes; 0 when unknown or when it has none */
 

@@ -44,7 +44,7 @@ static void shared_access(struct regs *regs)
 	struct user_fpregs_struct vectors = {0};
 	struct access x;
 
-	if (read_memory(NULL, BASE, code, sizeof(code)) < 0 || !access_decode(code, regs, &x))
+	if (read_memory(nullptr, BASE, code, sizeof(code)) < 0 || !access_decode(code, regs, &x))
 		return;
 	must(x.length && x.length <= sizeof(code) && x.bytes && x.bytes <= 8 && x.op < ACCESS_OP__MAX &&
 	     x.target < 16 && x.vector < 16);
@@ -74,7 +74,7 @@ static void around_call(struct regs *regs)
 
 static bool read_file(const struct elf_file *f, uint64_t offset, void *ret, size_t n)
 {
-	return offset <= size && read_memory(NULL, BASE + offset, ret, n) == 0;
+	return offset <= size && read_memory(nullptr, BASE + offset, ret, n) == 0;
 }
 
 static void elf_file(struct regs *regs)
@@ -93,7 +93,7 @@ static void vdso(struct regs *regs)
 
 static bool read_byte(void *arg, uint64_t addr, uint8_t *ret)
 {
-	return read_memory(NULL, addr, ret, 1) == 0;
+	return read_memory(nullptr, addr, ret, 1) == 0;
 }
 
 static void trap(struct regs *regs)
@@ -106,7 +106,7 @@ static void trap(struct regs *regs)
 		     {SIGTRAP, SI_KERNEL, 3},
 		     {SIGTRAP, TRAP_BRKPT, 1},
 		     {SIGBUS, SI_KERNEL, 12}};
-	const struct trap_code code = {read_byte, NULL, regs->rip};
+	const struct trap_code code = {read_byte, nullptr, regs->rip};
 
 	for (size_t i = 0; i < ARRAY_SIZE(traps); i++) {
 		const siginfo_t info = {.si_signo = traps[i].signo, .si_code = traps[i].code};

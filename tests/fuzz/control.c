@@ -56,7 +56,7 @@ static void ask(int i, size_t what, pid_t pid)
 
 	if (client[i] < 0) {
 		(void)snprintf(text, sizeof(text), "%s/control.sock", daemon_dir);
-		client[i] = sock_connect_unix(text, SOCK_STREAM | SOCK_NONBLOCK, NULL);
+		client[i] = sock_connect_unix(text, SOCK_STREAM | SOCK_NONBLOCK, nullptr);
 	}
 	n = snprintf(text, sizeof(text), "{\"method\":\"org.godwit.%s\",\"parameters\":{\"pid\":%d%s}%s}",
 		     requests[what].method, pid, requests[what].parameters, requests[what].flags);
@@ -79,7 +79,7 @@ __attribute__((no_sanitize_address)) static int wait_for_ever(void *arg)
 	(void)syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL);
 	(void)syscall(SYS_close_range, 3, ~0U, 0);
 	for (;;)
-		(void)syscall(SYS_ppoll, NULL, 0, NULL, NULL, 0);
+		(void)syscall(SYS_ppoll, nullptr, 0, nullptr, nullptr, 0);
 	return 0;
 }
 
@@ -88,8 +88,8 @@ static void begin_process(int k)
 	static alignas(16) char stacks[ARRAY_SIZE(child)][16384];
 
 	if (child[k])
-		(void)waitpid(child[k], NULL, 0);
-	child[k] = clone(wait_for_ever, stacks[k] + sizeof(stacks[k]), CLONE_VM | SIGCHLD, NULL);
+		(void)waitpid(child[k], nullptr, 0);
+	child[k] = clone(wait_for_ever, stacks[k] + sizeof(stacks[k]), CLONE_VM | SIGCHLD, nullptr);
 	ended[k] = false;
 }
 
@@ -110,7 +110,7 @@ static void finish(void)
 	daemon_down();
 	for (size_t k = 0; k < ARRAY_SIZE(child); k++) {
 		(void)kill(child[k], SIGKILL);
-		(void)waitpid(child[k], NULL, 0);
+		(void)waitpid(child[k], nullptr, 0);
 	}
 }
 

@@ -215,7 +215,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		must(builder_init_fresh(&b, &t, 3, -1, true) == 0);
 	} else {
 		must(builder_init_deputy(&b, &t, &files) == 0);
-		b.room = *p & (SENT_AHEAD | HOLDS) ? &room : NULL;
+		b.room = *p & (SENT_AHEAD | HOLDS) ? &room : nullptr;
 		b.holds = *p & HOLDS;
 		b.keeps = *p & KEEPS;
 	}

@@ -29,7 +29,7 @@ struct input {
 static inline void input_release(struct input *in)
 {
 	free(in->body);
-	in->body = NULL;
+	in->body = nullptr;
 }
 
 /* False at the end, or at a header that a link refuses. The last frame is as long as what is left. */

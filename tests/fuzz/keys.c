@@ -18,7 +18,7 @@ static int pair[2] = {-1};
 static void finish(void)
 {
 	requests_end(&monitor);
-	must(keys_forget(dir, NULL) == 0 && rmdir(dir) == 0);
+	must(keys_forget(dir, nullptr) == 0 && rmdir(dir) == 0);
 }
 
 static bool may_be_signed(const struct input *in)
@@ -68,8 +68,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		must(mkdtemp(dir) && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, pair) == 0 &&
 		     atexit(finish) == 0);
 	if (!monitor.keys)
-		must(keys_forget(dir, NULL) == 0 && keys_init(dir, "me", NULL) == 0 &&
-		     keys_load(&monitor.keys, dir, NULL) == 0);
+		must(keys_forget(dir, nullptr) == 0 && keys_init(dir, "me", nullptr) == 0 &&
+		     keys_load(&monitor.keys, dir, nullptr) == 0);
 	for (int i = 0; i < 8 && input_next(&in); i++)
 		(in.h.type >= WIRE_KEYS_LOAD ? ask : pass_to_joiner)(&in);
 	input_release(&in);

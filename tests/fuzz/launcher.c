@@ -33,10 +33,12 @@ pid_t children_start(struct launcher *l, char *const argv[], struct zygote *z, c
 		     struct err *e)
 {
 	bool is_hook = !strcmp(argv[0], "godwit-hook");
-	const char *uid = !strcmp(argv[0], "godwit-executor") ? argv[6] : is_hook || connection >= 0 ? argv[2] : NULL;
+	const char *uid = !strcmp(argv[0], "godwit-executor") ? argv[6]
+			  : is_hook || connection >= 0        ? argv[2]
+							      : nullptr;
 
 	must(!strncmp(argv[0], "godwit-", 7) && (z || uid));
-	must(!uid || (strtoul(uid, NULL, 10) != DAEMON_USER && (is_hook || strtoul(uid, NULL, 10) != 0)));
+	must(!uid || (strtoul(uid, nullptr, 10) != DAEMON_USER && (is_hook || strtoul(uid, nullptr, 10) != 0)));
 	for (size_t i = 1; argv[i]; i++)
 		must(strlen(argv[i]) <= 600 && (!is_hook || i < 5 || !strncmp(argv[i], "GODWIT_", 7)));
 	return CHILD;

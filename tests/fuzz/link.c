@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct wire_msg m;
 	int r;
 
-	while ((r = link_recv(l, &h, &body, NULL)) == 1) {
+	while ((r = link_recv(l, &h, &body, nullptr)) == 1) {
 		must(h.type != WIRE_LINK_PART && (wire_type_from(h.type) & WIRE_FROM_SHEPHERD));
 		compress_look(l, 0);
 		compress_look(l, INT64_MAX); /* frees what is idle: the body must stay */
@@ -36,7 +36,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		must(r == 0 || r == -EPROTO);
 	}
 	must(r == 0 || r == -EPROTO);
-	must(link_recv(l, &h, &body, NULL) == r);
+	must(link_recv(l, &h, &body, nullptr) == r);
 	compress_free(l);
 	buf_release(&l->in);
 	free(l);

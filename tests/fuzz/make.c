@@ -32,7 +32,7 @@
 #include "exec/preload.c"
 
 #define WORDS 64
-#define ENDS(text) (memchr(text, 0, sizeof(text)) != NULL)
+#define ENDS(text) (memchr(text, 0, sizeof(text)) != nullptr)
 
 static char **command;
 static unsigned started;
@@ -65,7 +65,7 @@ static void start(uint8_t how, char **argv, char **env)
 	real_spawn = start_nothing;
 	command = argv;
 	started = 0;
-	must(preload_spawn(&pid, argv[0], NULL, NULL, argv, env) == 0 && started == 1);
+	must(preload_spawn(&pid, argv[0], nullptr, nullptr, argv, env) == 0 && started == 1);
 	make_rule(&rule, argv[0], argv, env);
 	must(ENDS(rule.what) && ENDS(rule.outputs));
 	make_describe(argv, text, sizeof(text));
@@ -77,7 +77,7 @@ static void start(uint8_t how, char **argv, char **env)
 /* Each in memory of just its size. */
 static void read_command(uint8_t how, const char *p, size_t n)
 {
-	char *words[WORDS + 1] = {NULL}, **argv = NULL;
+	char *words[WORDS + 1] = {nullptr}, **argv = nullptr;
 	size_t k = 0;
 
 	for (size_t at = 0, len; at < n && k < WORDS; at += len + 1, k++) {

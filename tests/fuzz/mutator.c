@@ -80,12 +80,12 @@ __attribute__((constructor)) static void begin(void)
 	(void)snprintf(program, sizeof(program), "%s", program_invocation_short_name);
 	(void)snprintf(path, sizeof(path), "%s/plan", dir);
 	fd = open(path, O_RDWR | O_CLOEXEC);
-	plan = mmap(NULL, sizeof(*plan), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	plan = mmap(nullptr, sizeof(*plan), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (plan == MAP_FAILED)
 		abort();
 	(void)backtrace(&call, 1); /* loads what it needs */
 	for (size_t i = 0; i < ARRAY_SIZE(crashes); i++)
-		if (sigaction(crashes[i], NULL, &now) == 0 && now.sa_handler == SIG_DFL)
+		if (sigaction(crashes[i], nullptr, &now) == 0 && now.sa_handler == SIG_DFL)
 			(void)signal(crashes[i], on_crash);
 }
 
@@ -107,7 +107,7 @@ static void change_field(uint8_t *p, size_t n)
 /* The body is the link's own buffer, which nobody reads again. */
 static void change(const struct wire_header *h, uint8_t *body)
 {
-	_cleanup_free_ uint8_t *was = h->length ? malloc(h->length) : NULL;
+	_cleanup_free_ uint8_t *was = h->length ? malloc(h->length) : nullptr;
 	struct wire_msg m;
 
 	for (int tries = 0; was && tries < 20; tries++) {

@@ -62,7 +62,7 @@ static void load_families(void)
 
 	(void)snprintf(path, sizeof(path), "%s/families.json", daemon_dir);
 	(void)!file_read_small("/proc/sys/kernel/random/boot_id", boot, sizeof(boot));
-	doc = json_load_file(path, 0, NULL);
+	doc = json_load_file(path, 0, nullptr);
 	if (json_object_set_new(doc, "boot", json_stringn(boot, strcspn(boot, "\n"))) == 0)
 		(void)json_dump_file(doc, path, 0);
 	json_decref(doc);
@@ -165,7 +165,7 @@ static struct conn *connect_n2(void)
 	struct conn *c;
 
 	if (!n2 || n2->in)
-		return n2 ? n2->in : NULL;
+		return n2 ? n2->in : nullptr;
 	c = conn_new(&me, eventfd(0, EFD_CLOEXEC), CONN_OPEN, 0);
 	daemon_must(disk_file_create(&sink, "/var/tmp", DISK_HALF, 0, &(struct err){}), "a file");
 	daemon_must(c ? link_new_file(&c->link, sink) : -ENOMEM, "a link");
@@ -177,7 +177,7 @@ static struct conn *connect_n2(void)
 
 static void node_sends(bool greets)
 {
-	struct conn *c = frame_n ? connect_n2() : NULL;
+	struct conn *c = frame_n ? connect_n2() : nullptr;
 	struct wire_header h;
 	struct err e = {0};
 
@@ -217,7 +217,7 @@ static void helper_sends(bool agent)
 
 	if (helper[agent] < 0) {
 		(void)snprintf(path, sizeof(path), "%s/helper.sock", daemon_dir);
-		helper[agent] = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+		helper[agent] = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 		daemon_must(proc_read_stat(getpid(), &st), "/proc");
 		m.start_time = agent ? 0 : st.start_time;
 		buf_init(&b, 0);

@@ -116,13 +116,13 @@ int main(int argc, char **argv)
 {
 	const char *wanted = getenv("GODWIT_SEED");
 	uint64_t until = clock_mono_ns() + NSEC_PER_SEC / 4;
-	unsigned long runs = argc > 2 ? strtoul(argv[2], NULL, 10) : 0, done = 0;
+	unsigned long runs = argc > 2 ? strtoul(argv[2], nullptr, 10) : 0, done = 0;
 
 	if (argc < 2 || load(argv[1]) < 0) {
 		(void)fprintf(stderr, "usage: %s FOLDER-WITH-INPUTS [RUNS]\n", argv[0]);
 		return 2;
 	}
-	state = wanted ? strtoull(wanted, NULL, 10) : clock_real_ns() / 1000;
+	state = wanted ? strtoull(wanted, nullptr, 10) : clock_real_ns() / 1000;
 	(void)printf("seed %llu\n", (unsigned long long)state);
 	(void)fflush(stdout);
 	for (size_t i = 0; i < n_seeds; i++)

@@ -37,7 +37,7 @@ static void read_configuration(const char *text, size_t n)
 		fd = memfd_create("configuration", MFD_CLOEXEC);
 	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	if (ftruncate(fd, 0) == 0 && pwrite(fd, text, n, 0) == (ssize_t)n)
-		(void)!settings_load(path, true, &s, NULL, note, NULL);
+		(void)!settings_load(path, true, &s, nullptr, note, nullptr);
 }
 
 static void read_token(const char *text)
@@ -144,7 +144,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
 	char *text = calloc(1, n + 1);
-	json_t *request = NULL;
+	json_t *request = nullptr;
 	uint64_t run, wait;
 
 	if (!text || n < 1) {

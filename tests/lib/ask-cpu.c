@@ -49,17 +49,17 @@ int main(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
 	(void)signal(SIGUSR2, on_signal);
 	(void)signal(SIGSEGV, on_signal);
-	(void)pthread_barrier_init(&turn, NULL, 2);
-	(void)pthread_create(&t, NULL, old_thread, NULL);
+	(void)pthread_barrier_init(&turn, nullptr, 2);
+	(void)pthread_create(&t, nullptr, old_thread, nullptr);
 	(void)dprintf(1, "ready\n");
 	for (int round = 1; sigwait(&set, &sig) == 0; round++) {
 		(void)pthread_barrier_wait(&turn);
 		(void)pthread_barrier_wait(&turn);
-		(void)pthread_create(&t, NULL, new_thread, NULL);
-		(void)pthread_join(t, NULL);
+		(void)pthread_create(&t, nullptr, new_thread, nullptr);
+		(void)pthread_join(t, nullptr);
 		(void)raise(SIGUSR2);
 		if (fork() == 0)
 			_exit(sees());

@@ -68,7 +68,7 @@ int main(int argc, char **argv)
 	wide = __builtin_cpu_supports("avx512f");
 	(void)sigemptyset(&go);
 	(void)sigaddset(&go, SIGUSR1);
-	(void)sigprocmask(SIG_BLOCK, &go, NULL);
+	(void)sigprocmask(SIG_BLOCK, &go, nullptr);
 	for (size_t i = 0; i < sizeof(from); i++)
 		from[i] = (uint8_t)(i + 1);
 	(void)dprintf(1, "ready\n");

@@ -48,7 +48,7 @@ static inline void daemon_knows_n2(void)
 
 	daemon_must(getsockname(daemon_n2, (struct sockaddr *)&at, &len), "the address of n2");
 	n2.port = ntohs(at.sin_port);
-	policy_entry(&me, &n2, NULL);
+	policy_entry(&me, &n2, nullptr);
 }
 
 static inline void daemon_has_launcher(void)
@@ -61,7 +61,7 @@ static inline void daemon_has_launcher(void)
 	listener = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, &e);
 	daemon_must(listener, e.text);
 	launcher_connect(&me);
-	daemon_launcher = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	daemon_launcher = accept4(listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	daemon_must(daemon_launcher < 0 ? -errno : 0, "the launcher");
 }
 
@@ -133,7 +133,7 @@ static inline void daemon_down(void)
 
 	stop_daemon(&me);
 	(void)kill(daemon_keys, SIGKILL);
-	(void)waitpid(daemon_keys, NULL, 0);
+	(void)waitpid(daemon_keys, nullptr, 0);
 	dir = opendir(daemon_dir); /* Btrfs lists no file that is made later */
 	(void)close(daemon_launcher);
 	(void)close(daemon_n2);

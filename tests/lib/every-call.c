@@ -54,7 +54,7 @@ static void *make(void *arg)
 	}
 	for (;;)
 		call(0, SYS_futex, (long)&shown.released, FUTEX_WAIT_PRIVATE, 2, 0, 0, 0);
-	return NULL;
+	return nullptr;
 }
 
 int main(int argc, char **argv)

@@ -28,7 +28,7 @@ int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *b
 	int r = 0;
 
 	if (h->type == WIRE_LOAN_GRANT && (r = loan_grant_read(&m, body, h->length)) == 0 && m.loan.id)
-		r = loan_put_return(link_out(a->link), m.loan.id, LOAN_NEVER, NULL);
+		r = loan_put_return(link_out(a->link), m.loan.id, LOAN_NEVER, nullptr);
 	return r < 0 ? r : agent_send(a);
 }
 

@@ -28,7 +28,7 @@
 enum pastime { COMPUTES, LOOKS, OPENS, MASKS, TOUCHES, WRITES, SLEEPS, EXECUTES, FAILS_TO_EXECUTE, PASTIMES };
 
 static const int deadly[] = {SIGKILL, SIGKILL, SIGKILL, SIGTERM, SIGINT, 40};
-static char sleep_path[] = "/bin/sleep", long_time[] = "1000", *sleeper[] = {sleep_path, long_time, NULL};
+static char sleep_path[] = "/bin/sleep", long_time[] = "1000", *sleeper[] = {sleep_path, long_time, nullptr};
 static const volatile char *mapped; /* PAGES pages of the file, each of which begins with its number */
 static volatile pid_t lent_to;
 static int file, null;
@@ -66,7 +66,8 @@ static void spend_time(enum pastime how)
 	if (how == OPENS)
 		(void)close(open("/etc/passwd", O_RDONLY));
 	if (how == MASKS)
-		(void)(sigprocmask(SIG_BLOCK, &set, NULL) || getppid() < 0 || sigprocmask(SIG_UNBLOCK, &set, NULL));
+		(void)(sigprocmask(SIG_BLOCK, &set, nullptr) || getppid() < 0 ||
+		       sigprocmask(SIG_UNBLOCK, &set, nullptr));
 	if (how == TOUCHES && !pages_are_right())
 		_exit(3);
 	if (how == WRITES)
@@ -103,7 +104,7 @@ static pid_t endless_child(void)
 	pid_t pid = -1;
 
 	if (below(6) == 0)
-		return (errno = posix_spawn(&pid, sleeper[0], NULL, NULL, sleeper, environ)) ? -1 : pid;
+		return (errno = posix_spawn(&pid, sleeper[0], nullptr, nullptr, sleeper, environ)) ? -1 : pid;
 	pid = fork();
 	if (pid == 0)
 		_exit(live(&l));
@@ -160,7 +161,7 @@ static void killed_as_it_ends(void)
 
 	if (pid == 0) {
 		compute(its);
-		_exit(executes ? execl("/bin/false", "false", NULL) : 1);
+		_exit(executes ? execl("/bin/false", "false", nullptr) : 1);
 	}
 	compute(mine);
 	(void)noted(pid > 0 && kill(pid, SIGKILL) == 0 && waitpid(pid, &status, 0) == pid &&
@@ -172,7 +173,7 @@ static void *kill_borrower(void *arg)
 	while (!lent_to)
 		(void)sched_yield();
 	compute(*(const uint64_t *)arg);
-	return lent_to > 0 && kill(lent_to, SIGKILL) == 0 ? arg : NULL;
+	return lent_to > 0 && kill(lent_to, SIGKILL) == 0 ? arg : nullptr;
 }
 
 static int borrow(void *arg)
@@ -191,12 +192,12 @@ static void killed_with_our_memory(void)
 	pid_t pid;
 
 	lent_to = 0;
-	if (noted(pthread_create(&killer, NULL, kill_borrower, &delay)))
+	if (noted(pthread_create(&killer, nullptr, kill_borrower, &delay)))
 		return;
 	pid = clone(borrow, stack + sizeof(stack), CLONE_VM | CLONE_VFORK | SIGCHLD, &l);
 	if (!lent_to)
 		lent_to = -1;
-	(void)noted(pthread_join(killer, NULL));
+	(void)noted(pthread_join(killer, nullptr));
 	note_end(pid);
 }
 
@@ -261,8 +262,8 @@ static int make_something(uint64_t what)
 	pid_t pid;
 
 	if (what == 0)
-		return pthread_create(&thread, NULL, nothing, NULL) == 0 && pthread_join(thread, NULL) == 0;
-	if (what == 1 && posix_spawn(&pid, "/bin/true", NULL, NULL, sleeper, environ) != 0)
+		return pthread_create(&thread, nullptr, nothing, nullptr) == 0 && pthread_join(thread, nullptr) == 0;
+	if (what == 1 && posix_spawn(&pid, "/bin/true", nullptr, nullptr, sleeper, environ) != 0)
 		return 0;
 	if (what > 1 && (pid = fork()) == 0)
 		_exit(what == 2 ? !pages_are_right() : what == 3 ? write(null, "x", 1) != 1 : live(&asleep));
@@ -279,7 +280,7 @@ static void *make_some(void *arg)
 	for (int i = 0; i < SIBLINGS; i++, *plan /= THINGS)
 		right += (uint64_t)make_something(*plan % THINGS);
 	*plan = right;
-	return NULL;
+	return nullptr;
 }
 
 static void side_by_side(void)
@@ -289,18 +290,18 @@ static void side_by_side(void)
 
 	for (int i = 0; i < SIBLINGS; i++) {
 		plans[i] = below(1U << 30);
-		if (pthread_create(&threads[i], NULL, make_some, &plans[i]) != 0)
+		if (pthread_create(&threads[i], nullptr, make_some, &plans[i]) != 0)
 			_exit(2);
 	}
 	for (int i = 0; i < SIBLINGS; i++)
-		(void)noted(pthread_join(threads[i], NULL) == 0 ? (long)plans[i] : -1);
+		(void)noted(pthread_join(threads[i], nullptr) == 0 ? (long)plans[i] : -1);
 }
 
 static void *make_for_ever(void *arg)
 {
 	while (make_something(*(const uint64_t *)arg)) /* that fails once execve() has begun */
 		;
-	return NULL;
+	return nullptr;
 }
 
 /* A child ends or executes a program while its other thread is making something. */
@@ -311,10 +312,10 @@ static void ends_amid_births(void)
 	pthread_t thread;
 	pid_t pid = fork();
 
-	if (pid == 0 && pthread_create(&thread, NULL, make_for_ever, &what) == 0)
+	if (pid == 0 && pthread_create(&thread, nullptr, make_for_ever, &what) == 0)
 		compute(delay);
 	if (pid == 0)
-		_exit(executes ? execl("/bin/false", "false", NULL) : 7);
+		_exit(executes ? execl("/bin/false", "false", nullptr) : 7);
 	note_end(pid);
 }
 
@@ -334,7 +335,7 @@ static void group_killed(void)
 	pthread_t thread;
 
 	if (pid == 0 && threaded)
-		(void)pthread_create(&thread, NULL, idle, NULL);
+		(void)pthread_create(&thread, nullptr, idle, nullptr);
 	for (int i = 0; pid == 0 && i < 2 * SIBLINGS && setpgid(0, 0) == 0 && fork() != 0; i++)
 		;
 	if (pid == 0)
@@ -386,8 +387,8 @@ static void job_disturbed(void)
 	struct pollfd end = {.events = POLLIN};
 	pid_t pid = fork();
 
-	if (pid == 0 && setpgid(0, 0) == 0 && sigaction(SIGWINCH, &action, NULL) == 0 &&
-	    sigaction(SIGCHLD, &action, NULL) == 0)
+	if (pid == 0 && setpgid(0, 0) == 0 && sigaction(SIGWINCH, &action, nullptr) == 0 &&
+	    sigaction(SIGCHLD, &action, nullptr) == 0)
 		(void)make_some(&plan);
 	if (pid == 0)
 		_exit((int)plan);
@@ -417,7 +418,7 @@ static void maker_killed(void)
 	pid_t pid = pipe(ends) < 0 ? -1 : fork();
 
 	if (pid == 0)
-		_exit(make_for_ever(&what) == NULL);
+		_exit(make_for_ever(&what) == nullptr);
 	if (noted(pid < 0 ? -1 : 0) < 0)
 		return;
 	(void)close(ends[1]);
@@ -464,8 +465,8 @@ static void at_the_limit(void)
 	if (pid == 0)
 		_exit(0);
 	note_end(pid);
-	(void)noted(posix_spawn(&pid, "/bin/true", NULL, NULL, sleeper, environ));
-	(void)noted(pthread_create(&thread, NULL, nothing, NULL));
+	(void)noted(posix_spawn(&pid, "/bin/true", nullptr, nullptr, sleeper, environ));
+	(void)noted(pthread_create(&thread, nullptr, nothing, nullptr));
 	(void)noted(setrlimit(RLIMIT_NPROC, &was));
 }
 

@@ -110,14 +110,14 @@ static void set_stoppable(int fd)
 {
 	stoppable = fd;
 	(void)sigaddset(&continued, SIGCONT);
-	(void)sigprocmask(fd < 0 ? SIG_UNBLOCK : SIG_BLOCK, &continued, NULL);
+	(void)sigprocmask(fd < 0 ? SIG_UNBLOCK : SIG_BLOCK, &continued, nullptr);
 }
 
 /* The next stop discards a SIGCONT that waits, perhaps just while we ask. Then its own waits afterwards. */
 static bool was_continued(void)
 {
 	for (int tries = 3; tries; tries--) {
-		if (sigtimedwait(&continued, NULL, &(struct timespec){0}) == SIGCONT)
+		if (sigtimedwait(&continued, nullptr, &(struct timespec){0}) == SIGCONT)
 			return true;
 	}
 	return false;
@@ -344,7 +344,8 @@ static void copy(void)
 
 	/* What comes of copying a file onto itself depends on its cache. */
 	if (fstat(from, &a) == 0 && fstat(to, &b) == 0 && a.st_ino != b.st_ino)
-		(void)noted(below(2) ? sendfile(to, from, NULL, n) : copy_file_range(from, NULL, to, NULL, n, 0));
+		(void)noted(below(2) ? sendfile(to, from, nullptr, n)
+				     : copy_file_range(from, nullptr, to, nullptr, n, 0));
 }
 
 static void copy_by_pipe(void)
@@ -354,8 +355,8 @@ static void copy_by_pipe(void)
 
 	if (modes[from] == CLOSED || modes[to] == CLOSED || pipe2(ends, O_NONBLOCK) < 0)
 		return;
-	if (noted(splice(from, NULL, ends[1], NULL, n, 0)) > 0)
-		(void)noted(splice(ends[0], NULL, to, NULL, n, 0));
+	if (noted(splice(from, nullptr, ends[1], nullptr, n, 0)) > 0)
+		(void)noted(splice(ends[0], nullptr, to, nullptr, n, 0));
 	(void)close(ends[0]);
 	(void)close(ends[1]);
 }
@@ -365,7 +366,7 @@ static void map(void)
 	int fd = some_fd();
 	struct stat st;
 	size_t n = fstat(fd, &st) < 0 || st.st_size > MOST ? 0 : (size_t)st.st_size;
-	uint8_t *p = mmap(NULL, n, PROT_READ, below(4) ? MAP_PRIVATE : MAP_SHARED, fd, 0);
+	uint8_t *p = mmap(nullptr, n, PROT_READ, below(4) ? MAP_PRIVATE : MAP_SHARED, fd, 0);
 
 	if (noted(p == MAP_FAILED ? -1 : 0) < 0)
 		return;
@@ -444,7 +445,7 @@ static void open_and_ask(void)
 			transfer(on ? WRITE : (enum transfer)below(TRANSFERS), fd, some_size(), 0);
 		else if (below(8) == 0)
 			(void)noted(below(2) ? ioctl(fd, FIONBIO, &on)
-					     : copy_file_range(last_fd, NULL, fd, NULL, on, 0));
+					     : copy_file_range(last_fd, nullptr, fd, nullptr, on, 0));
 		else if (below(3) == 0)
 			ask_as_runtimes(fd);
 		note_attributes(fstat(fd, &st), &st);
@@ -587,7 +588,7 @@ static void rename_some(void)
 
 static void look(void)
 {
-	DIR *dir = below(2) ? opendir(".") : NULL;
+	DIR *dir = below(2) ? opendir(".") : nullptr;
 	const struct dirent *e;
 	struct stat st;
 	long all = 0;
@@ -611,8 +612,8 @@ static void thread(void)
 {
 	pthread_t t;
 
-	if (pthread_create(&t, NULL, in_thread, NULL) == 0)
-		(void)pthread_join(t, NULL);
+	if (pthread_create(&t, nullptr, in_thread, nullptr) == 0)
+		(void)pthread_join(t, nullptr);
 }
 
 static void child(void)
@@ -633,7 +634,7 @@ static void program(void)
 	(void)(below(2) && posix_spawn_file_actions_adddup2(&actions, fd, other_fd()));
 	fd = other_fd();
 	(void)(below(2) && posix_spawn_file_actions_addopen(&actions, fd, PICK(names), flags, 0600));
-	spawn(&actions, NULL);
+	spawn(&actions, nullptr);
 	(void)posix_spawn_file_actions_destroy(&actions);
 }
 
@@ -785,7 +786,7 @@ static const struct step steps[] = {
 
 static uint8_t *new_buffer(void)
 {
-	uint8_t *p = mmap(NULL, MOST + PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	uint8_t *p = mmap(nullptr, MOST + PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	if (p == MAP_FAILED || mprotect(p + MOST, PAGE, PROT_NONE) < 0)
 		exit(2);

@@ -59,7 +59,7 @@ static void ask_mask(void)
 {
 	sigset_t set;
 
-	(void)sigprocmask(SIG_BLOCK, NULL, &set);
+	(void)sigprocmask(SIG_BLOCK, nullptr, &set);
 	note_set(&set);
 }
 
@@ -104,7 +104,7 @@ static void set_action(void)
 		a.sa_flags |= (int)SA_RESETHAND;
 	if (below(4) == 0)
 		a.sa_handler = is_harmless(signo) && below(2) ? SIG_DFL : SIG_IGN;
-	if (noted(sigaction(signo, below(4) ? &a : NULL, &old)) == 0)
+	if (noted(sigaction(signo, below(4) ? &a : nullptr, &old)) == 0)
 		note_action(&old);
 }
 
@@ -112,7 +112,7 @@ static void set_stack(void)
 {
 	stack_t s = {.ss_sp = other_stack, .ss_size = sizeof(other_stack), .ss_flags = below(3) ? 0 : SS_DISABLE}, old;
 
-	if (noted(sigaltstack(depth || below(2) ? NULL : &s, &old)) == 0)
+	if (noted(sigaltstack(depth || below(2) ? nullptr : &s, &old)) == 0)
 		(void)noted(old.ss_flags);
 }
 
@@ -144,7 +144,7 @@ static void ask_actions(void)
 	struct sigaction a;
 
 	for (uint64_t left = below(12); left; left--) {
-		if (noted(sigaction(PICK(signals), NULL, &a)) == 0)
+		if (noted(sigaction(PICK(signals), nullptr, &a)) == 0)
 			note_action(&a);
 	}
 }
@@ -156,7 +156,7 @@ static void change_once(void)
 	static const uint64_t flags[] = {0, SA_RESTART, SA_ONSTACK | SA_NODEFER, SA_RESETHAND};
 	uint64_t v[8] = {below(4) * 4096, PICK(flags), below(2), below(UINT64_MAX)};
 	bool odd = below(200) == 0, action = below(2);
-	void *new = below(10) ? v : NULL, *old = odd ? (char *)v + below(33) : below(3) ? (char *)(v + 4) : NULL;
+	void *new = below(10) ? v : nullptr, *old = odd ? (char *)v + below(33) : below(3) ? (char *)(v + 4) : nullptr;
 	sigset_t set = some_set();
 
 	if (!action)
@@ -200,7 +200,8 @@ static void wait_with_mask(void)
 {
 	sigset_t set = some_set();
 
-	(void)noted(below(2) ? ppoll(NULL, 0, &at_once, &set) : pselect(0, NULL, NULL, NULL, &at_once, &set));
+	(void)noted(below(2) ? ppoll(nullptr, 0, &at_once, &set)
+			     : pselect(0, nullptr, nullptr, nullptr, &at_once, &set));
 }
 
 /* ---- sending and taking ---------------------------------------------------------------------------------------- */
@@ -234,7 +235,7 @@ static void take_signal(void)
 	struct signalfd_siginfo info;
 	int fd = below(2) ? -1 : signalfd(-1, &set, SFD_NONBLOCK);
 
-	(void)noted(fd < 0                              ? sigtimedwait(&set, NULL, &at_once)
+	(void)noted(fd < 0                              ? sigtimedwait(&set, nullptr, &at_once)
 		    : read(fd, &info, sizeof(info)) < 0 ? -1
 							: (long)info.ssi_signo);
 	if (fd >= 0)
@@ -302,13 +303,13 @@ static void thread(void)
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_BLOCK, &all, &old);
-	while (noted(sigtimedwait(&all, NULL, &at_once)) > 0)
+	while (noted(sigtimedwait(&all, nullptr, &at_once)) > 0)
 		;
 	depth += DEEPEST;
-	if (pthread_create(&t, NULL, in_thread, NULL) == 0)
-		(void)pthread_join(t, NULL);
+	if (pthread_create(&t, nullptr, in_thread, nullptr) == 0)
+		(void)pthread_join(t, nullptr);
 	depth -= DEEPEST;
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	(void)sigprocmask(SIG_SETMASK, &old, nullptr);
 }
 
 static void child(void)
@@ -327,7 +328,7 @@ static void program(void)
 
 	if (!posix_spawnattr_init(&a) && !posix_spawnattr_setflags(&a, PICK(flags)) &&
 	    !posix_spawnattr_setsigdefault(&a, &defaults) && !posix_spawnattr_setsigmask(&a, &mask))
-		spawn(NULL, &a);
+		spawn(nullptr, &a);
 }
 
 static const struct step steps[] = {
@@ -348,7 +349,7 @@ static void begin(void)
 		if (sigaction(signals[i], &a, &old) == 0)
 			note_action(&old);
 	}
-	(void)sigaction(SIGSEGV, &a, NULL);
+	(void)sigaction(SIGSEGV, &a, nullptr);
 }
 
 int main(int argc, char **argv)

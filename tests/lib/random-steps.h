@@ -74,7 +74,7 @@ static void note_end(pid_t child)
 /* For this program to begin anew, and to print a few steps of its own. */
 static char **new_arguments(void)
 {
-	static char seed[20], few[] = FEW, *argv[] = {NULL, seed, few, NULL};
+	static char seed[20], few[] = FEW, *argv[] = {nullptr, seed, few, nullptr};
 
 	(void)snprintf(seed, sizeof(seed), "%u", (unsigned)below(1U << 30));
 	argv[0] = self;
@@ -125,7 +125,7 @@ static int take_steps(int argc, char **argv, void (*begin)(void), const struct s
 		return 2;
 	self = argv[0];
 	is_child = strcmp(argv[2], FEW) == 0;
-	state = strtoull(argv[1], NULL, 10);
+	state = strtoull(argv[1], nullptr, 10);
 	begin();
 	while (read(BEGIN_FD, &byte, 1) > 0)
 		;

@@ -113,7 +113,7 @@ static void grow_memory(void)
 static void map_pages(void)
 {
 	uint64_t from = luck(FILE_PAGES), n = 1 + luck(FILE_PAGES - from);
-	uint64_t (*p)[WORDS] = mmap(NULL, n * PAGE, RW, MAP_PRIVATE, pages, (off_t)(from * PAGE));
+	uint64_t (*p)[WORDS] = mmap(nullptr, n * PAGE, RW, MAP_PRIVATE, pages, (off_t)(from * PAGE));
 
 	must(p != MAP_FAILED);
 	for (uint64_t i = 0, step = 1 + luck(9); p != MAP_FAILED && i < n; i += step) {
@@ -125,12 +125,12 @@ static void map_pages(void)
 
 static void show_page(void)
 {
-	const uint64_t *old = atomic_exchange(&me->shown, NULL);
+	const uint64_t *old = atomic_exchange(&me->shown, nullptr);
 	void *p;
 
 	must(!old || munmap((void *)old, PAGE) == 0);
 	me->shown_page = (unsigned)luck(FILE_PAGES);
-	p = mmap(NULL, PAGE, PROT_READ, MAP_PRIVATE, pages, (off_t)me->shown_page * PAGE);
+	p = mmap(nullptr, PAGE, PROT_READ, MAP_PRIVATE, pages, (off_t)me->shown_page * PAGE);
 	must(p != MAP_FAILED);
 	me->shown = p;
 }
@@ -144,12 +144,12 @@ static void look_at_shown(void)
 
 static void load_library(void)
 {
-	double (*root)(double) = NULL;
+	double (*root)(double) = nullptr;
 	void *library;
 
 	in_linker++;
 	library = dlopen("libm.so.6", RTLD_NOW);
-	*(void **)&root = library ? dlsym(library, "cbrt") : NULL;
+	*(void **)&root = library ? dlsym(library, "cbrt") : nullptr;
 	must(root && (int)(root(1000) + 0.5) == 10 && dlclose(library) == 0);
 	in_linker--;
 }
@@ -340,7 +340,7 @@ static void *echo(void *arg)
 
 	while (read(fd, &word, sizeof(word)) == sizeof(word) && write(fd, &word, sizeof(word)) == sizeof(word))
 		;
-	return NULL;
+	return nullptr;
 }
 
 /* With a new thread, which ends by itself or is cancelled in its read(). */
@@ -351,7 +351,7 @@ static void talk(void)
 	int ends[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0 ||
-	    (errno = pthread_create(&thread, NULL, echo, &ends[1]))) {
+	    (errno = pthread_create(&thread, nullptr, echo, &ends[1]))) {
 		fail(__LINE__);
 		return;
 	}
@@ -360,7 +360,7 @@ static void talk(void)
 	cancels = luck(2) && !sets_user && !linker_is_locked;
 	in_linker += cancels;
 	must(cancels ? pthread_cancel(thread) == 0 : shutdown(ends[0], SHUT_WR) == 0);
-	must(pthread_join(thread, NULL) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
+	must(pthread_join(thread, nullptr) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
 	in_linker -= cancels;
 }
 
@@ -378,7 +378,7 @@ static void wait_a_little(void)
 		;
 	while (how == 1 && nanosleep(&left, &left) < 0)
 		;
-	while (how == 2 && ppoll(NULL, 0, &left, NULL) < 0)
+	while (how == 2 && ppoll(nullptr, 0, &left, nullptr) < 0)
 		;
 	must(now(clock) >= end - 200000); /* a host's clock may lag: docs/differences.md */
 	(void)pthread_mutex_unlock(&mutex);
@@ -426,7 +426,7 @@ static void use_handler(void)
 	struct sigaction old;
 	int which = 1 + (int)luck(2);
 
-	must(sigaction(SIGUSR1, NULL, &old) == 0 && signal(SIGUSR1, which == 1 ? on_one : on_two) != SIG_ERR);
+	must(sigaction(SIGUSR1, nullptr, &old) == 0 && signal(SIGUSR1, which == 1 ? on_one : on_two) != SIG_ERR);
 	handled = 0;
 	must(luck(2) || (raise(SIGUSR1) == 0 && handled == which));
 }
@@ -460,7 +460,7 @@ static void fault(void)
 	atomic_signal_fence(memory_order_seq_cst);
 	must(mprotect(closed, PAGE, PROT_NONE) == 0);
 	must(*(volatile uint64_t *)me->memory[page] == me->want[page] && faults == before + 1);
-	closed = NULL;
+	closed = nullptr;
 }
 
 /* The C library has each thread make the call, by a signal. */
@@ -478,13 +478,13 @@ static void await_child(pid_t pid)
 	must(status == 0);
 }
 
-static char true_path[] = "/bin/true", *true_argv[] = {true_path, NULL};
+static char true_path[] = "/bin/true", *true_argv[] = {true_path, nullptr};
 
 static void run_program(void)
 {
 	pid_t pid = -1;
 
-	must((errno = posix_spawn(&pid, true_path, NULL, NULL, true_argv, environ)) == 0);
+	must((errno = posix_spawn(&pid, true_path, nullptr, nullptr, true_argv, environ)) == 0);
 	await_child(pid);
 }
 
@@ -523,7 +523,7 @@ static void *work(void *arg)
 	(void)pthread_barrier_wait(&all_there);
 	(void)getppid(); /* a signal that was sent has its handler run before a call returns */
 	must(me->got == me->sent);
-	return NULL;
+	return nullptr;
 }
 
 static void work_together(action *const these[CHOSEN])
@@ -536,12 +536,12 @@ static void work_together(action *const these[CHOSEN])
 	}
 	workers[0].thread = pthread_self();
 	for (struct worker *w = workers + 1; w < workers + WORKERS; w++) {
-		if (pthread_create(&w->thread, NULL, work, w) != 0)
+		if (pthread_create(&w->thread, nullptr, work, w) != 0)
 			_exit(2);
 	}
 	(void)work(workers);
 	for (struct worker *w = workers; w < workers + WORKERS; w++) {
-		if (w > workers && pthread_join(w->thread, NULL) != 0)
+		if (w > workers && pthread_join(w->thread, nullptr) != 0)
 			_exit(2);
 		if (noted(w->line))
 			(void)noted(w->error);
@@ -580,7 +580,7 @@ static void begin_worker(struct worker *w)
 
 	w->dir = mkdir(name, 0700) < 0 ? -1 : open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	fd = openat(w->dir, "file", O_WRONLY | O_CREAT, 0600);
-	w->memory = mmap(NULL, PAGES * PAGE, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+	w->memory = mmap(nullptr, PAGES * PAGE, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 	if (w->memory == MAP_FAILED || ftruncate(fd, FILE_PAGES * PAGE) < 0 || close(fd) < 0 ||
 	    mknodat(w->dir, "version", S_IFREG | 0600, 0) < 0)
 		_exit(2);
@@ -597,7 +597,8 @@ static void cancel_once(void)
 {
 	pthread_t thread;
 
-	if (pthread_create(&thread, NULL, sleep_on, NULL) || pthread_cancel(thread) || pthread_join(thread, NULL))
+	if (pthread_create(&thread, nullptr, sleep_on, nullptr) || pthread_cancel(thread) ||
+	    pthread_join(thread, nullptr))
 		_exit(2);
 }
 
@@ -618,8 +619,8 @@ static void begin(void)
 	journal = open("journal", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	for (struct worker *w = workers; w < workers + WORKERS; w++)
 		begin_worker(w);
-	if (sigaction(SIGRTMIN, &queued, NULL) < 0 || signal(SIGSEGV, on_fault) == SIG_ERR ||
-	    signal(SIGUSR1, on_one) == SIG_ERR || pthread_barrier_init(&all_there, NULL, WORKERS) != 0)
+	if (sigaction(SIGRTMIN, &queued, nullptr) < 0 || signal(SIGSEGV, on_fault) == SIG_ERR ||
+	    signal(SIGUSR1, on_one) == SIG_ERR || pthread_barrier_init(&all_there, nullptr, WORKERS) != 0)
 		_exit(2);
 }
 

@@ -61,7 +61,7 @@ static long inner_pid(pid_t pid)
 	f = fopen(line, "re");
 	while (f && fgets(line, sizeof(line), f)) {
 		if (strncmp(line, "NStgid:", 7) == 0)
-			inner = strtol(strrchr(line, '\t'), NULL, 10);
+			inner = strtol(strrchr(line, '\t'), nullptr, 10);
 	}
 	if (f)
 		(void)fclose(f);

@@ -21,7 +21,7 @@ static void *object_at(void *address)
 {
 	Dl_info info;
 
-	return dladdr(address, &info) ? info.dli_fbase : NULL;
+	return dladdr(address, &info) ? info.dli_fbase : nullptr;
 }
 
 static void on_step(int signo, siginfo_t *info, void *context)
@@ -47,7 +47,7 @@ long interrupted(function *f, const long args[3], long steps, void (*handler)(vo
 	steps_left = steps;
 	has_entered = 0;
 	then = handler;
-	if (!vdso || sigaction(SIGTRAP, &action, NULL) < 0)
+	if (!vdso || sigaction(SIGTRAP, &action, nullptr) < 0)
 		return -1;
 	__asm__ volatile("lea -128(%%rsp), %%rsp; pushf; orl %0, (%%rsp); popf; lea 128(%%rsp), %%rsp"
 			 :

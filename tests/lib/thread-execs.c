@@ -13,7 +13,7 @@ static void *rest(void *arg)
 {
 	for (;;)
 		(void)pause();
-	return NULL;
+	return nullptr;
 }
 
 static long now_us(void)
@@ -42,8 +42,8 @@ int main(int argc, char **argv)
 	if (argc != 2 || access(argv[1], F_OK) == 0)
 		return argc != 2;
 	for (int i = 1; i <= THREADS; i++) {
-		if (pthread_create(&thread, NULL, i == executes ? execute : rest, argv) != 0)
+		if (pthread_create(&thread, nullptr, i == executes ? execute : rest, argv) != 0)
 			return 1;
 	}
-	(void)(executes ? rest(NULL) : execute(argv));
+	(void)(executes ? rest(nullptr) : execute(argv));
 }

@@ -20,7 +20,7 @@ static void *rest(void *tid)
 	(void)pthread_barrier_wait(&begun);
 	for (;;)
 		(void)pause();
-	return NULL;
+	return nullptr;
 }
 
 /* From the last, which is the last to be let go. Its end detaches it. */
@@ -28,7 +28,7 @@ static int trace(void *arg)
 {
 	(void)arg;
 	for (int i = THREADS; i-- > 0;)
-		attached += ptrace(PTRACE_SEIZE, threads[i], NULL, NULL) == 0;
+		attached += ptrace(PTRACE_SEIZE, threads[i], nullptr, nullptr) == 0;
 	return 0;
 }
 
@@ -41,17 +41,17 @@ int main(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-	(void)pthread_barrier_init(&begun, NULL, THREADS + 1);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
+	(void)pthread_barrier_init(&begun, nullptr, THREADS + 1);
 	for (int i = 0; i < THREADS; i++) {
-		if (pthread_create(&t, NULL, rest, &threads[i]) != 0)
+		if (pthread_create(&t, nullptr, rest, &threads[i]) != 0)
 			return 1;
 	}
 	(void)pthread_barrier_wait(&begun);
 	(void)dprintf(1, "ready\n");
 	for (int round = 1; sigwait(&set, &sig) == 0; round++) {
 		attached = 0;
-		(void)waitpid(clone(trace, stack + sizeof(stack), CLONE_VM | CLONE_UNTRACED, NULL), NULL, __WALL);
+		(void)waitpid(clone(trace, stack + sizeof(stack), CLONE_VM | CLONE_UNTRACED, nullptr), nullptr, __WALL);
 		(void)dprintf(1, "%d: %d of %d\n", round, attached, THREADS);
 	}
 	return 1;

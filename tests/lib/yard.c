@@ -123,7 +123,7 @@ static struct move *move_by_id(uint64_t id)
 		if (y.moves[i].used && y.moves[i].id == id)
 			return &y.moves[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void note_agent(struct shepherd *s, const struct move *m)
@@ -138,7 +138,7 @@ static struct shepherd *shepherd_of(pid_t pid)
 		if (y.shepherds[i].used && y.shepherds[i].pid == pid)
 			return &y.shepherds[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct forked *forked_of(int fd)
@@ -147,7 +147,7 @@ static struct forked *forked_of(int fd)
 		if (y.forked[i].fd == fd)
 			return &y.forked[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void say(const char *fmt, ...) _printf_(1, 2);
@@ -167,7 +167,7 @@ static pid_t spawn(const char *program, const char *option, uint64_t value)
 {
 	static struct zygote zygotes[2];
 	char path[300], number[24], run[] = "--run";
-	char *argv[] = {path, run, y.dir, (char *)(uintptr_t)option, number, NULL};
+	char *argv[] = {path, run, y.dir, (char *)(uintptr_t)option, number, nullptr};
 	struct err e = {0};
 	bool shepherd = strcmp(program, "godwit-shepherd") == 0;
 	const char *fault = y.fault[shepherd], *preload = y.preload[shepherd];
@@ -176,7 +176,7 @@ static pid_t spawn(const char *program, const char *option, uint64_t value)
 	(void)snprintf(path, sizeof(path), "%s/%s", y.bin, program);
 	(void)snprintf(number, sizeof(number), "%" PRIu64, value);
 	if (!fault[0] && !preload[0]) {
-		pid = spawn_by_zygote(&zygotes[shepherd], argv, NULL, &e);
+		pid = spawn_by_zygote(&zygotes[shepherd], argv, nullptr, &e);
 		if (pid < 0)
 			(void)fprintf(stderr, "yard: %s\n", e.text);
 		return pid;
@@ -327,7 +327,7 @@ static void order_pause(int fd, uint32_t ms)
 }
 
 /* Whom the connection belongs to. An order for a young child starts a shepherd, and its maker's may fork another. As in
- * godwitd, the first to greet counts: NULL for the other, which ends or comes again. */
+ * godwitd, the first to greet counts: nullptr for the other, which ends or comes again. */
 static struct shepherd *greeting_shepherd(int fd, pid_t pid)
 {
 	struct shepherd *s = shepherd_of(pid);
@@ -335,9 +335,9 @@ static struct shepherd *greeting_shepherd(int fd, pid_t pid)
 	struct ucred peer = {0};
 
 	if (s && s->hello)
-		return NULL;
+		return nullptr;
 	for (size_t i = 0; !s && i < SLOTS; i++)
-		s = y.shepherds[i].used ? NULL : &y.shepherds[i];
+		s = y.shepherds[i].used ? nullptr : &y.shepherds[i];
 	if (forked_of(fd))
 		peer.pid = forked_of(fd)->helper;
 	else
@@ -416,8 +416,8 @@ static void say_spill(int fd, const uint8_t *body, size_t n)
 
 static void start_opener(const uint8_t *body, size_t n, int fd)
 {
-	char path[300], uid[16], *argv[] = {path, NULL, uid, NULL};
-	const struct passwd *pw = NULL;
+	char path[300], uid[16], *argv[] = {path, nullptr, uid, nullptr};
+	const struct passwd *pw = nullptr;
 	struct wire_helper_opener m;
 	struct err e = {0};
 
@@ -723,7 +723,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 static void on_accept(void *arg, int fd, uint32_t events)
 {
 	struct connection *c = calloc(1, sizeof(*c));
-	int conn = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int conn = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	(void)arg;
 	(void)events;
@@ -736,7 +736,7 @@ static void on_accept(void *arg, int fd, uint32_t events)
 
 static void on_tcp(void *arg, int fd, uint32_t events)
 {
-	int conn = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
+	int conn = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC);
 	uint8_t bytes[WIRE_PREAMBLE_SIZE];
 	struct wire_preamble p;
 	struct move *m;
@@ -778,7 +778,7 @@ static void command_move(pid_t pid, const char *host)
 		*m = (struct move){.used = true, .pid = pid, .id = ++y.next_id, .agent = -1};
 		if (home) {
 			m->ordered = true;
-			order_move(s, m->id, "", NULL);
+			order_move(s, m->id, "", nullptr);
 			return;
 		}
 		(void)snprintf(m->host, sizeof(m->host), "%s", host);
@@ -958,7 +958,7 @@ static void on_signal(void *arg, int signo)
 
 	(void)arg;
 	(void)signo;
-	while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+	while ((pid = waitpid(-1, nullptr, WNOHANG)) > 0) {
 		/* One that said hello is missed by its connection; these never came so far. */
 		for (size_t i = 0; i < SLOTS; i++) {
 			if (y.moves[i].used && y.moves[i].agent_pid == pid && y.moves[i].agent < 0 &&
@@ -972,7 +972,7 @@ static void on_signal(void *arg, int signo)
 
 static void start_gate(const char *socket)
 {
-	char path[300], *argv[] = {path, NULL};
+	char path[300], *argv[] = {path, nullptr};
 	struct err e = {0};
 	_cleanup_close_ int listener = sock_listen_unix(socket, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, &e);
 
@@ -984,7 +984,7 @@ static void start_gate(const char *socket)
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
-	    {"bin", required_argument, NULL, 'b'}, {"dir", required_argument, NULL, 'd'}, {0}};
+	    {"bin", required_argument, nullptr, 'b'}, {"dir", required_argument, nullptr, 'd'}, {0}};
 	struct sockaddr_in sa;
 	socklen_t len = sizeof(sa);
 	char path[300], gate[300];
@@ -993,7 +993,7 @@ int main(int argc, char **argv)
 	int opt, helper;
 
 	(void)snprintf(y.dir, sizeof(y.dir), "%s/godwit-yard-%d", getenv("TMPDIR") ?: "/tmp", getpid());
-	while ((opt = getopt_long(argc, argv, "", options, NULL)) != -1) {
+	while ((opt = getopt_long(argc, argv, "", options, nullptr)) != -1) {
 		if (opt == 'b')
 			y.bin = optarg;
 		else if (opt == 'd')
@@ -1018,10 +1018,10 @@ int main(int argc, char **argv)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)signal(SIGPIPE, SIG_IGN);
-	if (loop_add_signals(y.loop, &set, on_signal, NULL) < 0 ||
-	    !loop_add_fd(y.loop, helper, EPOLLIN, on_accept, NULL) ||
-	    !loop_add_fd(y.loop, y.listen_tcp, EPOLLIN, on_tcp, NULL) ||
-	    !loop_add_fd(y.loop, STDIN_FILENO, EPOLLIN, on_input, NULL))
+	if (loop_add_signals(y.loop, &set, on_signal, nullptr) < 0 ||
+	    !loop_add_fd(y.loop, helper, EPOLLIN, on_accept, nullptr) ||
+	    !loop_add_fd(y.loop, y.listen_tcp, EPOLLIN, on_tcp, nullptr) ||
+	    !loop_add_fd(y.loop, STDIN_FILENO, EPOLLIN, on_input, nullptr))
 		return 1;
 	(void)snprintf(gate, sizeof(gate), "%s/" GATE_SOCKET, y.dir);
 	start_gate(gate);

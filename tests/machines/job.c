@@ -38,7 +38,7 @@ static void *compute(void *arg)
 		pthread_barrier_wait(&together); /* all have a value */
 		pthread_barrier_wait(&together); /* which the first has printed */
 	}
-	return NULL;
+	return nullptr;
 }
 
 int main(int argc, char **argv)
@@ -49,10 +49,10 @@ int main(int argc, char **argv)
 
 	stages = argc > 2 ? atoi(argv[1]) : 1;
 	steps = argc > 2 ? atoi(argv[2]) : 1;
-	setvbuf(stdout, NULL, _IOLBF, 0);
-	pthread_barrier_init(&together, NULL, THREADS);
+	setvbuf(stdout, nullptr, _IOLBF, 0);
+	pthread_barrier_init(&together, nullptr, THREADS);
 	for (int i = 1; i < THREADS; i++)
-		if (pthread_create(&others[i], NULL, compute, (void *)(intptr_t)i) != 0)
+		if (pthread_create(&others[i], nullptr, compute, (void *)(intptr_t)i) != 0)
 			return 1;
 	for (int n = 1; n <= stages; n++) {
 		stage(0);
@@ -66,6 +66,6 @@ int main(int argc, char **argv)
 		pthread_barrier_wait(&together);
 	}
 	for (int i = 1; i < THREADS; i++)
-		pthread_join(others[i], NULL);
+		pthread_join(others[i], nullptr);
 	return 0;
 }

@@ -27,7 +27,7 @@ static void on_usr1(int sig)
 	stack_t now;
 
 	(void)sig;
-	if (sigaltstack(NULL, &now) == 0 && now.ss_flags == SS_ONSTACK && inside(&now))
+	if (sigaltstack(nullptr, &now) == 0 && now.ss_flags == SS_ONSTACK && inside(&now))
 		on_alt++;
 }
 
@@ -61,24 +61,25 @@ static void round_(void)
 	struct sigaction sa = {.sa_handler = on_usr1, .sa_flags = SA_ONSTACK};
 	stack_t ss = {.ss_size = SIZE}, seen;
 
-	room = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	room = mmap(nullptr, SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(room != MAP_FAILED);
 	ss.ss_sp = room;
 	on_alt = overflows = 0;
-	must(sigaltstack(&ss, NULL) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0);
+	must(sigaltstack(&ss, nullptr) == 0 && sigaction(SIGUSR1, &sa, nullptr) == 0);
 	sa.sa_handler = on_segv;
-	must(sigaction(SIGSEGV, &sa, NULL) == 0);
-	must(sigaction(SIGUSR2, &(struct sigaction){.sa_sigaction = on_usr2, .sa_flags = SA_SIGINFO}, NULL) == 0);
+	must(sigaction(SIGSEGV, &sa, nullptr) == 0);
+	must(sigaction(SIGUSR2, &(struct sigaction){.sa_sigaction = on_usr2, .sa_flags = SA_SIGINFO}, nullptr) == 0);
 	must(raise(SIGUSR2) == 0);
 	for (int i = 0; i < 10; i++) {
 		burn_ms(1);
-		must(sigaltstack(NULL, &seen) == 0 && seen.ss_sp == room && seen.ss_size == SIZE && seen.ss_flags == 0);
+		must(sigaltstack(nullptr, &seen) == 0 && seen.ss_sp == room && seen.ss_size == SIZE &&
+		     seen.ss_flags == 0);
 		must(raise(SIGUSR1) == 0);
 	}
 	if (sigsetjmp(out, 1) == 0)
 		must(endless(0) == 0);
 	ss.ss_flags = SS_DISABLE;
-	must(sigaltstack(&ss, NULL) == 0 && munmap(room, SIZE) == 0);
+	must(sigaltstack(&ss, nullptr) == 0 && munmap(room, SIZE) == 0);
 	say("on the alternate stack %d, overflows %d", on_alt, overflows);
 }
 

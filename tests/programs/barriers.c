@@ -35,7 +35,7 @@ static void *stepper(void *arg)
 			must(table[k] - table[me] <= 1 && table[me] - table[k] <= 1);
 		must(pthread_rwlock_unlock(&table_lock) == 0);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void *giver(void *arg)
@@ -46,7 +46,7 @@ static void *giver(void *arg)
 		*(long *)arg = i;
 		must(sem_post(&full) == 0);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -58,11 +58,11 @@ static void round_(void)
 	moved = 0;
 	for (int i = 0; i < THREADS; i++)
 		table[i] = 0;
-	must(pthread_barrier_init(&gate, NULL, THREADS) == 0);
+	must(pthread_barrier_init(&gate, nullptr, THREADS) == 0);
 	must(sem_init(&full, 0, 0) == 0 && sem_init(&empty, 0, 1) == 0);
 	for (uintptr_t i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, stepper, (void *)i) == 0);
-	must(pthread_create(&g, NULL, giver, &slot) == 0);
+		must(pthread_create(&t[i], nullptr, stepper, (void *)i) == 0);
+	must(pthread_create(&g, nullptr, giver, &slot) == 0);
 	for (int i = 0; i < STEPS; i++) {
 		while (sem_wait(&full) < 0)
 			must(errno == EINTR);
@@ -70,8 +70,8 @@ static void round_(void)
 		must(sem_post(&empty) == 0);
 	}
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
-	must(pthread_join(g, NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
+	must(pthread_join(g, nullptr) == 0);
 	must(pthread_barrier_destroy(&gate) == 0);
 	say("%d serial, %d %d %d steps, %ld moved", serial, table[0], table[1], table[2], moved);
 }

@@ -142,7 +142,7 @@ static void newer_files(void)
 	struct open_how how = {.flags = O_RDONLY};
 	uint64_t range[2] = {0, 4096}, cstat[5], attr[3] = {0};
 	struct statx sx;
-	char *words[] = {"a", "b", NULL};
+	char *words[] = {"a", "b", nullptr};
 	int fd = (int)CALL(openat2, AT_FDCWD, "one", &how, sizeof(how)), m;
 
 	NEWER(cachestat, fd, range, cstat, 0);
@@ -198,11 +198,11 @@ static void names(void)
 	CALL(chdir, "..");
 	CALL(close, fd);
 	CALL(unlinkat, dir, "sub", AT_REMOVEDIR);
-	for (const char *const *n = (const char *const[]){"fifo", "harder", "soft", NULL}; *n; n++)
+	for (const char *const *n = (const char *const[]){"fifo", "harder", "soft", nullptr}; *n; n++)
 		CALL(unlinkat, dir, *n, 0);
 	CALL(close, dir);
 	CALL(rmdir, "d");
-	for (const char *const *n = (const char *const[]){"fifo", "harder", "soft", NULL}; *n; n++)
+	for (const char *const *n = (const char *const[]){"fifo", "harder", "soft", nullptr}; *n; n++)
 		CALL(unlink, *n);
 }
 
@@ -526,7 +526,7 @@ static void process(void)
 		void *next;
 		long offset;
 		void *pending;
-	} robust = {&robust, 0, NULL};
+	} robust = {&robust, 0, nullptr};
 	static int tid;
 	uint64_t set[128], attr[8] = {0};
 	struct rlimit64_ {
@@ -535,7 +535,7 @@ static void process(void)
 	struct utsname uts;
 	struct timespec ts;
 	char name[16] = "";
-	void *head = NULL;
+	void *head = nullptr;
 	size_t len = 0;
 	long n;
 
@@ -619,7 +619,7 @@ static void ipc(void)
 	memset(&m, 0, sizeof(m));
 	CALL(msgrcv, q, &m, 16L, 3L, 0);
 	say("  %ld %s", m.type, m.text);
-	must(msgctl(q, IPC_RMID, NULL) == 0);
+	must(msgctl(q, IPC_RMID, nullptr) == 0);
 	(void)snprintf(name, sizeof(name), "godwit-calls-%d", getpid());
 	mq = (int)CALL(mq_open, name, O_CREAT | O_EXCL | O_RDWR, 0600, &attr);
 	CALL(mq_timedsend, mq, "queued", 6L, 7, A(0));

@@ -26,7 +26,7 @@ static void *wait_for_ever(void *arg)
 	must(sem_post(&waits) == 0);
 	(void)!read(pipes[0], &byte, 1);
 	pthread_cleanup_pop(0);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -39,7 +39,7 @@ static void round_(void)
 		pthread_t t;
 		void *result;
 
-		must(pthread_create(&t, NULL, wait_for_ever, &weight) == 0);
+		must(pthread_create(&t, nullptr, wait_for_ever, &weight) == 0);
 		while (sem_wait(&waits) < 0)
 			must(errno == EINTR);
 		burn_ms(2);

@@ -36,7 +36,7 @@ static int64_t day(void)
 {
 	struct timeval tv;
 
-	must(gettimeofday(&tv, NULL) == 0);
+	must(gettimeofday(&tv, nullptr) == 0);
 	return tv.tv_sec * NS + tv.tv_usec * 1000;
 }
 
@@ -54,7 +54,7 @@ static void round_(void)
 
 	for (int i = 0; i < 3000 && now_ns() < end; i++) {
 		int64_t a = i & 1 ? vdso(CLOCK_MONOTONIC) : raw(CLOCK_MONOTONIC);
-		int64_t t = (int64_t)time(NULL), d = day();
+		int64_t t = (int64_t)time(nullptr), d = day();
 
 		/* The vdso's and the call's readings are of one clock. */
 		step(0, a);
@@ -64,7 +64,7 @@ static void round_(void)
 		step(4, d);
 		step(5, vdso(CLOCK_MONOTONIC_RAW));
 #ifdef SYS_time
-		step(6, (int64_t)syscall(SYS_time, NULL) * NS);
+		step(6, (int64_t)syscall(SYS_time, nullptr) * NS);
 #endif
 		must(last[3] <= vdso(CLOCK_MONOTONIC));
 		must(d / NS + 1 >= t && t + MOVED / NS >= d / NS);

@@ -141,7 +141,7 @@ static void *worker(void *arg)
 
 	grows(thread);
 	*used = usage_thread();
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -149,7 +149,7 @@ static void round_(void)
 	int64_t before = process(), used = 0;
 	pthread_t t;
 
-	must(pthread_create(&t, NULL, worker, &used) == 0 && pthread_join(t, NULL) == 0);
+	must(pthread_create(&t, nullptr, worker, &used) == 0 && pthread_join(t, nullptr) == 0);
 	must(used + SLACK >= GROWS || !hosts);
 	must(process() - before + SLACK >= used || !hosts);
 	they_agree();

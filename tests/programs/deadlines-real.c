@@ -178,9 +178,9 @@ static void interrupted(int flags)
 	struct timespec until = in_ms(100000);
 
 	ticks = 0;
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	must(wait_bits(&until, word) == -EINTR); /* whatever SA_RESTART says */
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0 && ticks > 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0 && ticks > 0);
 }
 
 static void round_(void)
@@ -191,20 +191,20 @@ static void round_(void)
 	refused();
 	interrupted(0);
 	interrupted(SA_RESTART);
-	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGALRM) == 0 && pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGALRM) == 0 && pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0);
 	woken = false;
 	must(pthread_mutex_lock(&inherits) == 0 && pthread_mutex_lock(&plain) == 0);
-	must(pthread_create(&w, NULL, is_woken, NULL) == 0);
+	must(pthread_create(&w, nullptr, is_woken, nullptr) == 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_create(&t[i], NULL, times_out, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, times_out, nullptr) == 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	must(pthread_mutex_lock(&lock) == 0);
 	woken = true;
 	must(pthread_cond_broadcast(&cond) == 0 && pthread_mutex_unlock(&lock) == 0);
-	must(pthread_join(w, NULL) == 0);
+	must(pthread_join(w, nullptr) == 0);
 	must(pthread_mutex_unlock(&inherits) == 0 && pthread_mutex_unlock(&plain) == 0);
-	must(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(pthread_sigmask(SIG_UNBLOCK, &set, nullptr) == 0);
 	say("none was early");
 }
 

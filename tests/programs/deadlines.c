@@ -97,15 +97,15 @@ static void round_(void)
 
 	woken = false;
 	must(pthread_mutex_lock(&inherits) == 0);
-	must(pthread_create(&w, NULL, is_woken, NULL) == 0);
+	must(pthread_create(&w, nullptr, is_woken, nullptr) == 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_create(&t[i], NULL, times_out, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, times_out, nullptr) == 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	must(pthread_mutex_lock(&lock) == 0);
 	woken = true;
 	must(pthread_cond_broadcast(&cond) == 0 && pthread_mutex_unlock(&lock) == 0);
-	must(pthread_join(w, NULL) == 0 && pthread_mutex_unlock(&inherits) == 0);
+	must(pthread_join(w, nullptr) == 0 && pthread_mutex_unlock(&inherits) == 0);
 	say("none was early");
 }
 

@@ -28,17 +28,17 @@ static void round_(void)
 	say_result("status", syscall(SYS_newfstatat, AT_FDCWD, "f", nowhere, 0));
 	say_result("status at the last address", syscall(SYS_newfstatat, AT_FDCWD, "f", -1L, 0));
 	say_result("own name there", syscall(SYS_getsockname, s, -1L, &n));
-	say_result("action", syscall(SYS_rt_sigaction, SIGUSR1, nowhere, NULL, 8L));
-	say_result("mask", syscall(SYS_rt_sigprocmask, SIG_BLOCK, nowhere, NULL, 8L));
-	say_result("mask's size", syscall(SYS_rt_sigprocmask, SIG_BLOCK, NULL, NULL, 4L));
+	say_result("action", syscall(SYS_rt_sigaction, SIGUSR1, nowhere, nullptr, 8L));
+	say_result("mask", syscall(SYS_rt_sigprocmask, SIG_BLOCK, nowhere, nullptr, 8L));
+	say_result("mask's size", syscall(SYS_rt_sigprocmask, SIG_BLOCK, nullptr, nullptr, 4L));
 	say_result("written", syscall(SYS_write, fd, nowhere, 10L));
 	say_result("pieces", syscall(SYS_writev, fd, nowhere, 1L));
 	say_result("own name", syscall(SYS_getsockname, s, nowhere, &n));
 	say_result("its length", syscall(SYS_getsockname, s, &sa, nowhere));
 	say_result("bound to", syscall(SYS_bind, s, nowhere, 10L));
 	say_result("an endless name", syscall(SYS_bind, s, &sa, 5000L));
-	say_result("sleep", syscall(SYS_nanosleep, nowhere, NULL));
-	say_result("limit", syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, NULL, nowhere));
+	say_result("sleep", syscall(SYS_nanosleep, nowhere, nullptr));
+	say_result("limit", syscall(SYS_prlimit64, 0, RLIMIT_NOFILE, nullptr, nowhere));
 	say_result("pipe", syscall(SYS_pipe2, nowhere, 0));
 #ifdef SYS_mkdir
 	say_result("directory", syscall(SYS_mkdir, nowhere, 0700));
@@ -49,7 +49,7 @@ static void round_(void)
 	say_result("poll", syscall(SYS_poll, nowhere, 1L, 0L));
 #endif
 #ifdef SYS_select
-	say_result("select", syscall(SYS_select, 1L, nowhere, NULL, NULL, NULL));
+	say_result("select", syscall(SYS_select, 1L, nowhere, nullptr, nullptr, nullptr));
 #endif
 	say_result("the kernel's", syscall(SYS_write, fd, 0xffffffff81000000UL, 10L));
 	say_result("no address at all", syscall(SYS_write, fd, 0x8000000000000000UL, 10L));

@@ -23,7 +23,7 @@ static void round_(void)
 	size_t got = 0;
 	ssize_t n;
 
-	a = mmap(NULL, 2 * SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	a = mmap(nullptr, 2 * SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(fd >= 0 && a != MAP_FAILED);
 	b = a + SIZE / 8;
 	for (size_t i = 0; i < SIZE / 8; i += 64)

@@ -18,7 +18,7 @@
 static void round_(void)
 {
 	char *nowhere = (char *)16;
-	struct iovec empty[2] = {{nowhere, 0}, {NULL, 0}};
+	struct iovec empty[2] = {{nowhere, 0}, {nullptr, 0}};
 	struct timespec none = {0};
 	struct timeval tv = {0};
 	int fd = open("f", O_CREAT | O_RDWR, 0600), s[2];
@@ -30,12 +30,12 @@ static void round_(void)
 	say_result("writev", writev(fd, empty, 2));
 	say_result("no pieces", syscall(SYS_writev, fd, nowhere, 0L));
 	say_result("pwrite", syscall(SYS_pwrite64, fd, nowhere, 0L, 0L));
-	say_result("an empty message", syscall(SYS_sendto, s[0], nowhere, 0L, 0L, NULL, 0L));
+	say_result("an empty message", syscall(SYS_sendto, s[0], nowhere, 0L, 0L, nullptr, 0L));
 	say_result("arrives", recv(s[1], &tv, 1, 0));
-	say_result("poll", poll(NULL, 0, 0));
-	say_result("ppoll", ppoll(NULL, 0, &none, NULL));
-	say_result("select", select(0, NULL, NULL, NULL, &tv));
-	say("groups %d", getgroups(0, NULL) >= 0);
+	say_result("poll", poll(nullptr, 0, 0));
+	say_result("ppoll", ppoll(nullptr, 0, &none, nullptr));
+	say_result("select", select(0, nullptr, nullptr, nullptr, &tv));
+	say("groups %d", getgroups(0, nullptr) >= 0);
 #ifdef SYS_readlink
 	say_result("no link", syscall(SYS_readlink, "/proc/self", nowhere, 0L));
 #endif

@@ -16,7 +16,7 @@
 
 static void round_(void)
 {
-	char *p = mmap(NULL, 3 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *end = p + 8192;
+	char *p = mmap(nullptr, 3 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *end = p + 8192;
 	struct pollfd none = {.fd = -1, .events = POLLIN};
 	int fd;
 

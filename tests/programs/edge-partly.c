@@ -18,7 +18,7 @@
 
 static void into(const char *what, int prot)
 {
-	char *p = mmap(NULL, 2 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), text[2 * PAGE];
+	char *p = mmap(nullptr, 2 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), text[2 * PAGE];
 	int fd = open("f", O_CREAT | O_RDWR | O_TRUNC, 0600), pipe_[2];
 	struct iovec v[] = {{p, 10}, {p + PAGE - 96, 1000}};
 
@@ -47,14 +47,14 @@ static void thrown_away(void)
 	struct msghdr m = {.msg_iov = &v, .msg_iovlen = 1};
 
 	must(bind(l, (void *)&a, sizeof(a)) == 0 && listen(l, 1) == 0 && getsockname(l, (void *)&a, &n) == 0);
-	must(connect(c, (void *)&a, sizeof(a)) == 0 && (s = accept(l, NULL, NULL)) >= 0);
+	must(connect(c, (void *)&a, sizeof(a)) == 0 && (s = accept(l, nullptr, nullptr)) >= 0);
 	memset(text, 'T', sizeof(text));
 	must(send(c, text, sizeof(text), 0) == sizeof(text) && recv(s, b, 256, MSG_PEEK | MSG_WAITALL) == 256);
 	memset(b, '.', sizeof(b));
 	say_result("thrown away", recv(s, b, 100, MSG_TRUNC));
 	say_result("by recvmsg", recvmsg(s, &m, MSG_TRUNC));
 	say("%.*s", 100, b);
-	say_result("without a buffer", recv(s, NULL, 50, MSG_TRUNC));
+	say_result("without a buffer", recv(s, nullptr, 50, MSG_TRUNC));
 	say_result("left", recv(s, b, sizeof(b), MSG_DONTWAIT));
 	must(close(l) == 0 && close(c) == 0 && close(s) == 0);
 }

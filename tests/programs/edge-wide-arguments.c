@@ -25,14 +25,14 @@ static void actions(void)
 {
 	uint64_t was[4], other[4], now[4];
 
-	must(syscall(SYS_rt_sigaction, SIGUSR1, NULL, was, 8L) == 0);
+	must(syscall(SYS_rt_sigaction, SIGUSR1, nullptr, was, 8L) == 0);
 	memcpy(other, was, sizeof(other));
 	other[0] = (uint64_t)SIG_IGN;
-	say_result("action", syscall(SYS_rt_sigaction, HIGH | SIGUSR1, other, NULL, 8L));
+	say_result("action", syscall(SYS_rt_sigaction, HIGH | SIGUSR1, other, nullptr, 8L));
 	must(syscall(SYS_rt_sigaction, SIGUSR1, was, now, 8L) == 0);
 	say("it was ignored: %d", now[0] == other[0]);
-	must(syscall(SYS_rt_sigaction, SIGKILL, NULL, now, 8L) == 0);
-	say_result("that of SIGKILL as it is", syscall(SYS_rt_sigaction, SIGKILL, now, NULL, 8L));
+	must(syscall(SYS_rt_sigaction, SIGKILL, nullptr, now, 8L) == 0);
+	say_result("that of SIGKILL as it is", syscall(SYS_rt_sigaction, SIGKILL, now, nullptr, 8L));
 }
 
 static void round_(void)

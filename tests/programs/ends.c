@@ -15,7 +15,7 @@
 static void die(int how)
 {
 	volatile int zero = 0;
-	int *volatile nowhere = NULL;
+	int *volatile nowhere = nullptr;
 	struct rlimit none = {0};
 	struct itimerval soon = {.it_value = {.tv_usec = 40000}};
 
@@ -42,7 +42,7 @@ static void die(int how)
 		(void)kill(getpid(), SIGKILL);
 		break;
 	case 8:
-		must(setitimer(ITIMER_REAL, &soon, NULL) == 0);
+		must(setitimer(ITIMER_REAL, &soon, nullptr) == 0);
 		for (;;)
 			burn_ms(50);
 	default:

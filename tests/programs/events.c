@@ -24,7 +24,7 @@ static void timer(int ep)
 	struct epoll_event ev = {.events = EPOLLIN, .data.u64 = 77};
 	uint64_t n, sum = 0, t = now_ns();
 
-	must(fd >= 0 && epoll_ctl(ep, EPOLL_CTL_ADD, fd, &ev) == 0 && timerfd_settime(fd, 0, &it, NULL) == 0);
+	must(fd >= 0 && epoll_ctl(ep, EPOLL_CTL_ADD, fd, &ev) == 0 && timerfd_settime(fd, 0, &it, nullptr) == 0);
 	while (sum < 6) {
 		must(epoll_wait(ep, &ev, 1, 20000) == 1 && ev.data.u64 == 77);
 		must(read(fd, &n, sizeof(n)) == sizeof(n) && n >= 1);
@@ -49,7 +49,7 @@ static void counter(int ep)
 	must(read(fd, &v, 8) == 8);
 	say("eventfd %llu", (unsigned long long)v);
 	must(read(fd, &v, 8) == -1 && errno == EAGAIN);
-	must(epoll_ctl(ep, EPOLL_CTL_DEL, fd, NULL) == 0 && close(fd) == 0);
+	must(epoll_ctl(ep, EPOLL_CTL_DEL, fd, nullptr) == 0 && close(fd) == 0);
 }
 
 static void signals(void)
@@ -69,7 +69,7 @@ static void signals(void)
 	say("signalfd USR1 %d from me %d", si.ssi_signo == SIGUSR1, si.ssi_pid == (uint32_t)getpid());
 	must(read(fd, &si, sizeof(si)) == sizeof(si));
 	say("signalfd RT %d value %d", (int)si.ssi_signo == SIGRTMIN + 4, si.ssi_int);
-	must(close(fd) == 0 && sigprocmask(SIG_SETMASK, &old, NULL) == 0);
+	must(close(fd) == 0 && sigprocmask(SIG_SETMASK, &old, nullptr) == 0);
 }
 
 static void watch(void)

@@ -28,6 +28,6 @@ int main(int argc, char **argv)
 		return 0;
 	}
 	(void)snprintf(number, sizeof(number), "%u", n + 1);
-	(void)execl("/proc/self/exe", argv[0], number, (char *)NULL);
+	(void)execl("/proc/self/exe", argv[0], number, (char *)nullptr);
 	must(!"execl");
 }

@@ -11,7 +11,7 @@
 
 int main(int argc, char **argv)
 {
-	uint64_t n = argc > 1 ? strtoull(argv[1], NULL, 10) : 0, h = argc > 2 ? strtoull(argv[2], NULL, 16) : 1,
+	uint64_t n = argc > 1 ? strtoull(argv[1], nullptr, 10) : 0, h = argc > 2 ? strtoull(argv[2], nullptr, 16) : 1,
 		 want = 1;
 	char number[24], state[24], pid[24];
 
@@ -29,6 +29,6 @@ int main(int argc, char **argv)
 	(void)snprintf(number, sizeof(number), "%llu", (unsigned long long)n + 1);
 	(void)snprintf(state, sizeof(state), "%llx", (unsigned long long)h);
 	(void)snprintf(pid, sizeof(pid), "%d", getpid());
-	(void)execl("/proc/self/exe", argv[0], number, state, pid, (char *)NULL);
+	(void)execl("/proc/self/exe", argv[0], number, state, pid, (char *)nullptr);
 	must(!"execl");
 }

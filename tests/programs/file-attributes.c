@@ -34,7 +34,7 @@ static void round_(void)
 	show("user.one");
 	show("user.two");
 	show("user.three");
-	say_result("its size", fgetxattr(fd, "user.two", NULL, 0));
+	say_result("its size", fgetxattr(fd, "user.two", nullptr, 0));
 	say_result("too small", lgetxattr("f", "user.two", value, 2));
 	say("lists %zd %zd %zd", listxattr("f", list, sizeof(list)), flistxattr(fd, list, sizeof(list)),
 	    llistxattr("f", list, sizeof(list)));

@@ -21,11 +21,11 @@ static void round_(void)
 	say_result("more than there is", copy_file_range(a, &from, b, &to, 100, 0));
 	say_result("at the end", copy_file_range(a, &from, b, &to, 100, 0));
 	must(lseek(a, 0, SEEK_SET) == 0);
-	say_result("positions", copy_file_range(a, NULL, b, NULL, 2, 0));
+	say_result("positions", copy_file_range(a, nullptr, b, nullptr, 2, 0));
 	n = pread(b, text, sizeof(text), 0);
 	say("%zd: %s", n, text);
-	say_result("a pipe", copy_file_range(p[0], NULL, b, NULL, 1, 0));
-	say_result("flags", copy_file_range(a, NULL, b, NULL, 1, 1));
+	say_result("a pipe", copy_file_range(p[0], nullptr, b, nullptr, 1, 0));
+	say_result("flags", copy_file_range(a, nullptr, b, nullptr, 1, 1));
 	must(close(a) == 0 && close(b) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
 	must(unlink("a") == 0 && unlink("b") == 0);
 }

@@ -51,7 +51,7 @@ static void round_(void)
 	must(rmdir("dir") == 0);
 	/* The descriptor is still there, the directory is empty for ever. */
 	rewinddir(dir);
-	say("after its end %d", readdir(dir) != NULL);
+	say("after its end %d", readdir(dir) != nullptr);
 	must(closedir(dir) == 0);
 }
 

@@ -35,7 +35,7 @@ static void round_(void)
 	say("to become %d", fcntl(fd, F_GETLEASE) == F_RDLCK);
 	must(fcntl(fd, F_SETLEASE, F_UNLCK) == 0 && waitpid(pid, &status, 0) == pid);
 	say("the other one %d, lease %d", status, fcntl(fd, F_GETLEASE) == F_UNLCK);
-	must(sigprocmask(SIG_SETMASK, &old, NULL) == 0 && close(fd) == 0 && unlink("f") == 0);
+	must(sigprocmask(SIG_SETMASK, &old, nullptr) == 0 && close(fd) == 0 && unlink("f") == 0);
 }
 
 int main(void)

@@ -18,7 +18,7 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGRTMIN + 6);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && mkdir("d", 0700) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && mkdir("d", 0700) == 0);
 	dir = open("d", O_RDONLY | O_DIRECTORY);
 	must(dir >= 0 && fcntl(dir, F_SETSIG, SIGRTMIN + 6) == 0);
 	say_result("asked", fcntl(dir, F_NOTIFY, DN_CREATE | DN_DELETE | DN_MULTISHOT));
@@ -28,7 +28,7 @@ static void round_(void)
 	must(unlink("d/f") == 0 && sigwaitinfo(&set, &si) == SIGRTMIN + 6);
 	say("deleted in this one %d", si.si_fd == dir);
 	say_result("of a file", fcntl(1, F_NOTIFY, DN_CREATE) < 0 ? -1 : 0);
-	must(close(dir) == 0 && rmdir("d") == 0 && sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(close(dir) == 0 && rmdir("d") == 0 && sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 int main(void)

@@ -41,10 +41,10 @@ static void round_(void)
 	must(syscall(SYS_write, p[1], "x", 1) == 1);
 	FD_ZERO(&set);
 	FD_SET(40, &set);
-	say_result("select", syscall(SYS_select, 41, &set, NULL, NULL, &none));
-	say_result("poll", syscall(SYS_poll, NULL, 0, 0));
-	must(syscall(SYS_nanosleep, &moment, NULL) == 0 && syscall(SYS_time, NULL) > 1000000000);
-	must(syscall(SYS_utime, "i", NULL) == 0);
+	say_result("select", syscall(SYS_select, 41, &set, nullptr, nullptr, &none));
+	say_result("poll", syscall(SYS_poll, nullptr, 0, 0));
+	must(syscall(SYS_nanosleep, &moment, nullptr) == 0 && syscall(SYS_time, nullptr) > 1000000000);
+	must(syscall(SYS_utime, "i", nullptr) == 0);
 	must(close(p[0]) == 0 && close(p[1]) == 0 && close(40) == 0);
 	must(syscall(SYS_unlink, "d/p") == 0 && syscall(SYS_rmdir, "d") == 0);
 	for (const char *name = "fgil"; *name; name++)

@@ -25,7 +25,7 @@ static void child(void)
 	must(getcwd(text, sizeof(text)));
 	say("in %s", text);
 	say_result("/proc", access("/proc/self", F_OK));
-	say_result("/bin/sh", execl("/bin/sh", "sh", (char *)NULL));
+	say_result("/bin/sh", execl("/bin/sh", "sh", (char *)nullptr));
 	must(fchdir(up) == 0 && access("new/inside", F_OK) == 0);
 	say("outside %d", syscall(SYS_getcwd, text, sizeof(text)) > 0 && strncmp(text, "(unreachable)", 13) == 0);
 }

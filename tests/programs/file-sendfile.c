@@ -26,7 +26,7 @@ static void round_(void)
 	say_result("from the place", sendfile(to, from, &at, 50000));
 	say("at %ld, position %ld", (long)at, (long)lseek(from, 0, SEEK_CUR));
 	must(lseek(from, 10, SEEK_SET) == 10);
-	say_result("from the position", sendfile(to, from, NULL, 1000));
+	say_result("from the position", sendfile(to, from, nullptr, 1000));
 	say("position %ld", (long)lseek(from, 0, SEEK_CUR));
 	must(pread(to, back, 31000, 0) == 31000);
 	must(memcmp(back, big + 70000, 30000) == 0 && memcmp(back + 30000, big + 10, 1000) == 0);
@@ -40,7 +40,7 @@ static void round_(void)
 		got += (size_t)n;
 	}
 	must(memcmp(back, big, 60000) == 0);
-	say_result("from a socket", sendfile(to, s[1], NULL, 10));
+	say_result("from a socket", sendfile(to, s[1], nullptr, 10));
 	must(close(s[0]) == 0 && close(s[1]) == 0 && close(from) == 0 && close(to) == 0);
 	must(unlink("from") == 0 && unlink("to") == 0);
 }

@@ -99,9 +99,9 @@ static void copy_together(void)
 	in = open("first", O_RDONLY);
 	out = open("second", O_WRONLY | O_CREAT | O_TRUNC, 0600);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, copy, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, copy, nullptr) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	boundary();
 	must(close(in) == 0 && close(out) == 0);
 	for (in = open("second", O_RDONLY); get(&r); n++) {
@@ -123,11 +123,11 @@ static void round_(void)
 	const struct itimerval often = {{0, 2000}, {0, 2000}}, never = {{0, 0}, {0, 0}};
 
 	boundary();
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &often, nullptr) == 0);
 	make();
 	read_alone();
 	copy_together();
-	must(setitimer(ITIMER_REAL, &never, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &never, nullptr) == 0);
 	must(unlink("first") == 0 && unlink("second") == 0);
 }
 

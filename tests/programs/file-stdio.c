@@ -24,7 +24,7 @@ static void round_(void)
 	say("%s", line);
 	must(ungetc('#', f) == '#' && fgetc(f) == '#' && fgetc(f) == '5');
 	all = fopen("f", "r");
-	must(all && setvbuf(all, NULL, _IONBF, 0) == 0);
+	must(all && setvbuf(all, nullptr, _IONBF, 0) == 0);
 	for (int n = 0; n < 20; sum += n)
 		must(fscanf(all, "%d apples\n", &n) == 1);
 	must(fseek(f, 0, SEEK_END) == 0);

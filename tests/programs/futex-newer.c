@@ -29,10 +29,10 @@ static void *one(void *arg)
 {
 	(void)arg;
 	while (__atomic_load_n(&a, __ATOMIC_SEQ_CST) == 0)
-		if (syscall(NR_futex_wait, &a, 0L, NONE, FLAGS, NULL, CLOCK_MONOTONIC) < 0)
+		if (syscall(NR_futex_wait, &a, 0L, NONE, FLAGS, nullptr, CLOCK_MONOTONIC) < 0)
 			must(errno == EAGAIN || errno == EINTR);
 	__atomic_fetch_add(&done, 1, __ATOMIC_SEQ_CST);
-	return NULL;
+	return nullptr;
 }
 
 static void *several(void *arg)
@@ -41,10 +41,10 @@ static void *several(void *arg)
 
 	(void)arg;
 	while (__atomic_load_n(&a, __ATOMIC_SEQ_CST) == 0)
-		if (syscall(SYS_futex_waitv, v, 2, 0, NULL, CLOCK_MONOTONIC) < 0)
+		if (syscall(SYS_futex_waitv, v, 2, 0, nullptr, CLOCK_MONOTONIC) < 0)
 			must(errno == EAGAIN || errno == EINTR);
 	__atomic_fetch_add(&done, 1, __ATOMIC_SEQ_CST);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -58,15 +58,16 @@ static void round_(void)
 		say("skipped: Linux before 6.7 lacks these calls");
 		return;
 	}
-	say_result("another value", syscall(NR_futex_wait, &a, 5L, NONE, FLAGS, NULL, CLOCK_MONOTONIC));
+	say_result("another value", syscall(NR_futex_wait, &a, 5L, NONE, FLAGS, nullptr, CLOCK_MONOTONIC));
 	say_result("no bits", syscall(NR_futex_wake, &a, 0L, 1, FLAGS));
-	must(pthread_create(&t[0], NULL, one, NULL) == 0 && pthread_create(&t[1], NULL, several, NULL) == 0);
+	must(pthread_create(&t[0], nullptr, one, nullptr) == 0 &&
+	     pthread_create(&t[1], nullptr, several, nullptr) == 0);
 	burn_ms(3);
 	must(syscall(NR_futex_requeue, v, 0, 0, 0) == 0);
 	__atomic_store_n(&a, 1, __ATOMIC_SEQ_CST);
 	must(syscall(NR_futex_wake, &a, NONE, 100, FLAGS) >= 0 && syscall(NR_futex_wake, &b, NONE, 100, FLAGS) >= 0);
 	for (int i = 0; i < 2; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("done %u", done);
 }
 

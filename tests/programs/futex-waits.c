@@ -15,16 +15,16 @@ static uint32_t word, gate;
 
 static long futex(uint32_t *at, int op, uint32_t value, const struct timespec *ts)
 {
-	return syscall(SYS_futex, at, op | FUTEX_PRIVATE_FLAG, value, ts, NULL, 0xffffffff);
+	return syscall(SYS_futex, at, op | FUTEX_PRIVATE_FLAG, value, ts, nullptr, 0xffffffff);
 }
 
 static void *sleeper(void *arg)
 {
 	(void)arg;
 	while (__atomic_load_n(&word, __ATOMIC_SEQ_CST) == 0)
-		(void)futex(&word, FUTEX_WAIT, 0, NULL);
+		(void)futex(&word, FUTEX_WAIT, 0, nullptr);
 	__atomic_fetch_add(&gate, 1, __ATOMIC_SEQ_CST);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -34,19 +34,19 @@ static void round_(void)
 	uint64_t start = now_ns();
 
 	word = gate = 0;
-	say_result("another value", futex(&word, FUTEX_WAIT, 5, NULL));
+	say_result("another value", futex(&word, FUTEX_WAIT, 5, nullptr));
 	say_result("in time", futex(&word, FUTEX_WAIT, 0, &moment));
 	must(took_ms(start, 8, 60000));
-	say_result("nobody", futex(&word, FUTEX_WAKE, 1, NULL));
+	say_result("nobody", futex(&word, FUTEX_WAKE, 1, nullptr));
 	for (int i = 0; i < 3; i++)
-		must(pthread_create(&t[i], NULL, sleeper, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, sleeper, nullptr) == 0);
 	burn_ms(3);
 	__atomic_store_n(&word, 1, __ATOMIC_SEQ_CST);
-	must(futex(&word, FUTEX_WAKE, 100, NULL) >= 0);
+	must(futex(&word, FUTEX_WAKE, 100, nullptr) >= 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("woken %u", gate);
-	say_result("no operation", futex(&word, 77, 0, NULL));
+	say_result("no operation", futex(&word, 77, 0, nullptr));
 }
 
 int main(void)

@@ -63,11 +63,11 @@ int main(int argc, char **argv)
 
 	promise_start();
 	if (asked(argc, argv, "home")) {
-		must(sigaltstack(&own, NULL) == 0);
+		must(sigaltstack(&own, nullptr) == 0);
 		plain.sa_flags |= SA_ONSTACK;
 	}
-	must(sigaction(SIGUSR1, &plain, NULL) == 0 && sigaction(SIGUSR2, &plain, NULL) == 0);
-	must(sigaction(SIGRTMIN, &info, NULL) == 0);
+	must(sigaction(SIGUSR1, &plain, nullptr) == 0 && sigaction(SIGUSR2, &plain, nullptr) == 0);
+	must(sigaction(SIGRTMIN, &info, nullptr) == 0);
 	must(dprintf(STDOUT_FILENO, "ready\n") > 0);
 	while (!promise_done()) {
 		struct timespec t = {.tv_nsec = 200000000};

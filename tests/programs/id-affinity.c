@@ -22,7 +22,7 @@ static void round_(void)
 	CPU_SET(first, &one);
 	must(sched_setaffinity(0, sizeof(one), &one) == 0 && sched_getaffinity(0, sizeof(now), &now) == 0);
 	say("on one %d", CPU_EQUAL(&one, &now));
-	must(syscall(SYS_getcpu, &cpu, NULL, NULL) == 0);
+	must(syscall(SYS_getcpu, &cpu, nullptr, nullptr) == 0);
 	say("that one %d", cpu == (unsigned)first);
 	CPU_ZERO(&one);
 	say_result("on none", sched_setaffinity(0, sizeof(one), &one));

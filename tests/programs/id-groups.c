@@ -32,7 +32,7 @@ static void round_(void)
 	must(pipe(p) == 0);
 	if (promise_fork() == 0) {
 		must(setgroups(70, list) == 0 && getgroups(70, got) == 70 && memcmp(list, got, sizeof(list)) == 0);
-		say_result("how many", getgroups(0, NULL));
+		say_result("how many", getgroups(0, nullptr));
 		say_result("too few", getgroups(3, got));
 		show("to what it is", setregid(0, 0));
 		show("setresgid", setresgid(1, 2, 3));

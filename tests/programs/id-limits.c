@@ -16,7 +16,7 @@ static void round_(void)
 	struct rlimit l, old, more;
 	int status;
 
-	must(getrlimit(RLIMIT_NOFILE, &old) == 0 && prlimit(0, RLIMIT_NOFILE, NULL, &l) == 0);
+	must(getrlimit(RLIMIT_NOFILE, &old) == 0 && prlimit(0, RLIMIT_NOFILE, nullptr, &l) == 0);
 	say("the same %d", memcmp(&old, &l, sizeof(l)) == 0);
 	if (promise_fork() == 0) {
 		l = (struct rlimit){100, 200};

@@ -37,7 +37,7 @@ static void arm(int flags, bool with_feed)
 
 	feed = with_feed;
 	runs = 0;
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 }
 
 static const char *verdict(long ret)
@@ -45,7 +45,7 @@ static const char *verdict(long ret)
 	struct itimerval off = {0};
 	int e = errno;
 
-	must(runs >= 1 && setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(runs >= 1 && setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	return ret >= 0 ? "done" : e == EINTR ? "EINTR" : "?";
 }
 

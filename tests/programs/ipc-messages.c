@@ -46,7 +46,7 @@ static void round_(void)
 		_exit(0);
 	}
 	receive(id, 3, 16, 0);
-	must(wait(&status) > 0 && status == 0 && msgctl(id, IPC_RMID, NULL) == 0);
+	must(wait(&status) > 0 && status == 0 && msgctl(id, IPC_RMID, nullptr) == 0);
 	receive(id, 0, 16, 0);
 }
 

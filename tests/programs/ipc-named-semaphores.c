@@ -85,10 +85,10 @@ static void wait_with_signals(const char *what, void (*handler)(int), int flags)
 	const struct itimerval often = {{0, 4000}, {0, 4000}}, never = {0};
 
 	ticks = 0;
-	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = handler, .sa_flags = flags}, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = handler, .sa_flags = flags}, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &often, nullptr) == 0);
 	say_result(what, sem_wait(count));
-	must(setitimer(ITIMER_REAL, &never, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &never, nullptr) == 0);
 }
 
 /* Only the lock keeps an increment from being lost. */
@@ -106,7 +106,7 @@ static void *add_to_file(void *arg)
 		must(sem_post(lock) == 0 && sem_post(count) == 0);
 	}
 	must(close(fd) == 0);
-	return NULL;
+	return nullptr;
 }
 
 static void together(void)
@@ -116,14 +116,14 @@ static void together(void)
 
 	for (int i = 0; i < CHILDREN; i++) {
 		if (promise_fork() == 0)
-			_exit(add_to_file(NULL) != NULL);
+			_exit(add_to_file(nullptr) != nullptr);
 	}
-	must(pthread_create(&other, NULL, add_to_file, NULL) == 0);
+	must(pthread_create(&other, nullptr, add_to_file, nullptr) == 0);
 	for (int i = 0; i < (CHILDREN + 1) * TURNS; i++)
 		must(sem_wait(count) == 0);
 	must(pread(fd, &sum, sizeof(sum), 0) == sizeof(sum));
 	say("sum %d, left %d and %d", sum, value_of(count), value_of(lock));
-	must(pthread_join(other, NULL) == 0 && close(fd) == 0 && unlink("sum") == 0);
+	must(pthread_join(other, nullptr) == 0 && close(fd) == 0 && unlink("sum") == 0);
 	for (int i = 0; i < CHILDREN; i++)
 		must(wait(&status) > 0 && status == 0);
 }
@@ -132,7 +132,7 @@ static void *post_it(void *s)
 {
 	burn_ms(2);
 	must(sem_post(s) == 0);
-	return NULL;
+	return nullptr;
 }
 
 /* The child keeps what its parent closes. */
@@ -150,8 +150,8 @@ static void closed(void)
 	must(sem_close(lock) == 0);
 	must(mmap(lock, sizeof(*lock), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED_NOREPLACE, -1,
 		  0) == lock);
-	must(sem_init(lock, 1, 0) == 0 && pthread_create(&other, NULL, post_it, lock) == 0);
-	must(sem_wait(lock) == 0 && pthread_join(other, NULL) == 0 && munmap(lock, sizeof(*lock)) == 0);
+	must(sem_init(lock, 1, 0) == 0 && pthread_create(&other, nullptr, post_it, lock) == 0);
+	must(sem_wait(lock) == 0 && pthread_join(other, nullptr) == 0 && munmap(lock, sizeof(*lock)) == 0);
 	must(sem_wait(count) == 0 && waitpid(child, &status, 0) == child);
 	say("child %#x", status);
 }

@@ -33,8 +33,8 @@ static void round_(void)
 		must(mq_receive(q, text, 8, &priority) > 0);
 		say("%s %u", text, priority);
 	}
-	say_result("empty", mq_timedreceive(q, text, 8, NULL, &past));
-	say_result("no room", mq_receive(q, text, 4, NULL));
+	say_result("empty", mq_timedreceive(q, text, 8, nullptr, &past));
+	say_result("no room", mq_receive(q, text, 4, nullptr));
 	if (promise_fork() == 0) {
 		burn_ms(5);
 		must(mq_send(q, "child", 5, 3) == 0);
@@ -42,8 +42,8 @@ static void round_(void)
 	}
 	must(mq_receive(q, text, 8, &priority) == 5 && wait(&status) > 0 && status == 0);
 	now.mq_flags = O_NONBLOCK;
-	must(mq_setattr(q, &now, NULL) == 0);
-	say_result("not waiting", mq_receive(q, text, 8, NULL));
+	must(mq_setattr(q, &now, nullptr) == 0);
+	say_result("not waiting", mq_receive(q, text, 8, nullptr));
 	must(mq_close(q) == 0 && mq_unlink(name) == 0);
 	say_result("gone", mq_open(name, O_RDWR) < 0 ? -1 : 0);
 }

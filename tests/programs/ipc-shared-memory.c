@@ -18,8 +18,8 @@ static void round_(void)
 	char *p, *q;
 
 	burn_ms(8); /* for those that would move it: it stays once it has the mapping */
-	p = shmat(id, NULL, 0);
-	must(id >= 0 && p != (void *)-1 && shmctl(id, IPC_RMID, NULL) == 0);
+	p = shmat(id, nullptr, 0);
+	must(id >= 0 && p != (void *)-1 && shmctl(id, IPC_RMID, nullptr) == 0);
 	memcpy(p, "parent", 7);
 	if (promise_fork() == 0) {
 		must(memcmp(p, "parent", 7) == 0);
@@ -32,7 +32,7 @@ static void round_(void)
 	while (state.shm_nattch > 1);
 	say("%s", p + 4096);
 	must(shmdt(p) == 0);
-	q = shmat(id, NULL, SHM_RDONLY);
+	q = shmat(id, nullptr, SHM_RDONLY);
 	say_result("gone", q == (void *)-1 ? -1 : 0);
 	say_result("not attached", shmdt(p));
 }

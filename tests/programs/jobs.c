@@ -25,7 +25,7 @@ static void child(int sig, int gate)
 	struct sigaction sa = {.sa_handler = on_cont, .sa_flags = SA_RESTART};
 
 	continued = 0;
-	must(sigaction(SIGCONT, &sa, NULL) == 0);
+	must(sigaction(SIGCONT, &sa, nullptr) == 0);
 	burn_ms(5);
 	must(kill(getpid(), sig) == 0);
 	/* The stop takes effect before kill() returns; the handler runs when it is over. */

@@ -56,7 +56,7 @@ static void round_(void)
 			must(raise(SIGUSR1) == 0);
 		else
 			jumps++;
-		must(sigprocmask(SIG_BLOCK, NULL, &set) == 0 && !sigismember(&set, SIGUSR1));
+		must(sigprocmask(SIG_BLOCK, nullptr, &set) == 0 && !sigismember(&set, SIGUSR1));
 	}
 	say("siglongjmp %d", jumps);
 	turns = 0;

@@ -13,7 +13,7 @@ static int report;
 
 static void *last(void *arg)
 {
-	(void)pthread_join(*(pthread_t *)arg, NULL);
+	(void)pthread_join(*(pthread_t *)arg, nullptr);
 	burn_ms(10);
 	_exit(write(report, "x", 1) == 1 ? 17 : 18);
 }
@@ -32,8 +32,8 @@ static void round_(void)
 
 		report = p[1];
 		self = pthread_self();
-		must(pthread_create(&t, NULL, last, &self) == 0);
-		pthread_exit(NULL);
+		must(pthread_create(&t, nullptr, last, &self) == 0);
+		pthread_exit(nullptr);
 	}
 	must(child > 0 && close(p[1]) == 0);
 	must(read(p[0], &byte, 1) == 1 && waitpid(child, &status, 0) == child && close(p[0]) == 0);

@@ -34,7 +34,7 @@ static int probe(const volatile unsigned char *p)
 
 static unsigned char *map(int fd, size_t pages, int prot)
 {
-	unsigned char *p = mmap(NULL, pages * PAGE, prot, MAP_PRIVATE, fd, 0);
+	unsigned char *p = mmap(nullptr, pages * PAGE, prot, MAP_PRIVATE, fd, 0);
 
 	must(p != MAP_FAILED);
 	return p;

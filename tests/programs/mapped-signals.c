@@ -25,7 +25,7 @@ static volatile sig_atomic_t wrong, beats;
 /* Maps `n` pages from `from` on, looks, and lets them go. */
 static bool look(size_t from, size_t n)
 {
-	unsigned char *p = mmap(NULL, n * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, (off_t)(from * PAGE));
+	unsigned char *p = mmap(nullptr, n * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, (off_t)(from * PAGE));
 	bool good = p != MAP_FAILED;
 
 	for (size_t i = 0; good && i < n; i++)
@@ -38,7 +38,8 @@ static void on_beat(int sig)
 	int e = errno;
 
 	(void)sig;
-	if (++beats >= 3 && now_ns() - begun_ns > BEATING_NS && setitimer(ITIMER_REAL, &(struct itimerval){}, NULL) < 0)
+	if (++beats >= 3 && now_ns() - begun_ns > BEATING_NS &&
+	    setitimer(ITIMER_REAL, &(struct itimerval){}, nullptr) < 0)
 		wrong++;
 	if (!look((size_t)beats % PAGES, 1))
 		wrong++;
@@ -61,8 +62,8 @@ static void round_(void)
 	fd = read_only(fd);
 	wrong = beats = 0;
 	begun_ns = now_ns();
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &each, NULL) == 0);
-	stage = mmap(NULL, PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &each, nullptr) == 0);
+	stage = mmap(nullptr, PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
 	for (int i = 0; i < TURNS || beats < 3; i++) {
 		size_t from = xorshift(&s) % PAGES, k = xorshift(&s) % PAGES;
 
@@ -70,7 +71,7 @@ static void round_(void)
 		must(mmap(stage, PAGE, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, (off_t)(k * PAGE)) == stage &&
 		     *stage == k + 1);
 	}
-	must(setitimer(ITIMER_REAL, &none, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &none, nullptr) == 0);
 	must(munmap(stage, PAGE) == 0 && close(fd) == 0);
 	say("wrong %d", (int)wrong);
 }

@@ -63,8 +63,8 @@ static unsigned char *map(int fd, size_t from, size_t pages, int prot, int flags
 
 static void contents(int a)
 {
-	unsigned char *p = map(a, 0, PAGES, PROT_READ, MAP_PRIVATE, NULL);
-	unsigned char *q = map(a, 7, 5, RW, MAP_PRIVATE | MAP_POPULATE | MAP_NORESERVE, NULL), back[16];
+	unsigned char *p = map(a, 0, PAGES, PROT_READ, MAP_PRIVATE, nullptr);
+	unsigned char *q = map(a, 7, 5, RW, MAP_PRIVATE | MAP_POPULATE | MAP_NORESERVE, nullptr), back[16];
 
 	must(shows(p, 1, 0, PAGES) && shows(q, 1, 7, 5));
 	q[0] ^= 0xff; /* of page 7, and only of this mapping */
@@ -77,7 +77,7 @@ static void contents(int a)
 	must(p[PAGE] == 3 && mprotect(p, 2 * PAGE, PROT_READ) == 0 && p[PAGE] == 3);
 	must(madvise(p, PAGES * PAGE, MADV_DONTNEED) == 0 && shows(p, 1, 0, PAGES));
 	must(munmap(p, PAGES * PAGE) == 0 && munmap(q, 5 * PAGE) == 0);
-	p = map(a, 3, 4, PROT_NONE, MAP_PRIVATE, NULL);
+	p = map(a, 3, 4, PROT_NONE, MAP_PRIVATE, nullptr);
 	must(madvise(p, 4 * PAGE, MADV_DONTFORK) == 0 && madvise(p, PAGE, MADV_DONTDUMP) == 0);
 	must(mprotect(p, 4 * PAGE, PROT_READ) == 0 && shows(p, 1, 3, 4));
 	must(madvise(p, PAGE, MADV_DOFORK) == 0 && shows(p, 1, 3, 4) && munmap(p, 4 * PAGE) == 0);
@@ -87,7 +87,7 @@ static void contents(int a)
 /* As a loader does: the whole, then parts of it at other places of the file, and memory behind. */
 static void covered(int a, int b)
 {
-	unsigned char *p = map(a, 0, 20, PROT_READ, MAP_PRIVATE, NULL), *q;
+	unsigned char *p = map(a, 0, 20, PROT_READ, MAP_PRIVATE, nullptr), *q;
 	uint64_t h = 0;
 
 	must(shows(p, 1, 0, 20));
@@ -118,7 +118,7 @@ static void covered(int a, int b)
 /* Memory where a file was: what home fills must not be taken for the file. */
 static void reused(int a)
 {
-	unsigned char *p = map(a, 0, 8, PROT_READ, MAP_PRIVATE, NULL);
+	unsigned char *p = map(a, 0, 8, PROT_READ, MAP_PRIVATE, nullptr);
 
 	must(shows(p, 1, 0, 1) && munmap(p, 8 * PAGE) == 0);
 	must(map(-1, 0, 8, RW, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, p) == p);
@@ -137,7 +137,7 @@ static void shared(void)
 
 	must(fd >= 0 && write(fd, "first", 5) == 5 && ftruncate(fd, 3 * PAGE) == 0);
 	reader = open("shared.tmp", O_RDONLY | O_CLOEXEC);
-	p = map(reader, 0, 3, PROT_READ, MAP_SHARED, NULL);
+	p = map(reader, 0, 3, PROT_READ, MAP_SHARED, nullptr);
 	must(pwrite(fd, "second", 6, PAGE) == 6); /* before its page is touched */
 	must(memcmp(p, "first", 6) == 0 && memcmp(p + PAGE, "second", 7) == 0 && p[2 * PAGE] == 0);
 	must(close(reader) == 0 && p[3 * PAGE - 1] == 0 && munmap(p, 3 * PAGE) == 0);
@@ -147,7 +147,7 @@ static void shared(void)
 
 static int fails(size_t len, int prot, int flags, int fd)
 {
-	return mmap(NULL, len, prot, flags, fd, 0) == MAP_FAILED ? errno : 0;
+	return mmap(nullptr, len, prot, flags, fd, 0) == MAP_FAILED ? errno : 0;
 }
 
 static void errors(int a)
@@ -166,7 +166,7 @@ static void errors(int a)
 static void tail(void)
 {
 	int fd = make_file(3, PAGE + 100);
-	unsigned char *p = map(fd, 0, 2, RW, MAP_PRIVATE, NULL);
+	unsigned char *p = map(fd, 0, 2, RW, MAP_PRIVATE, nullptr);
 
 	must(shows(p, 3, 0, 1) && *(uint64_t *)(void *)(p + PAGE) == word(3, 1));
 	for (size_t i = PAGE + 104; i < 2 * PAGE; i++)
@@ -178,7 +178,7 @@ static void tail(void)
 static void round_(void)
 {
 	int a = make_file(1, PAGES * PAGE), b = make_file(2, PAGES * PAGE);
-	unsigned char *kept = map(b, 10, 10, RW, MAP_PRIVATE, NULL);
+	unsigned char *kept = map(b, 10, 10, RW, MAP_PRIVATE, nullptr);
 
 	kept[5 * PAGE + 9] ^= 1;
 	contents(a);

@@ -17,7 +17,7 @@ static void on_signal(int sig)
 	sigset_t now;
 
 	runs[sig]++;
-	(void)sigprocmask(SIG_BLOCK, NULL, &now);
+	(void)sigprocmask(SIG_BLOCK, nullptr, &now);
 	nested += !sigismember(&now, SIGUSR2) || !sigismember(&now, sig);
 }
 
@@ -31,8 +31,8 @@ static void round_(void)
 	runs[SIGUSR1] = runs[SIGUSR2] = runs[SIGHUP] = nested = 0;
 	(void)sigemptyset(&sa.sa_mask);
 	(void)sigaddset(&sa.sa_mask, SIGUSR2);
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && sigaction(SIGUSR2, &sa, NULL) == 0 &&
-	     sigaction(SIGHUP, &sa, NULL) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && sigaction(SIGUSR2, &sa, nullptr) == 0 &&
+	     sigaction(SIGHUP, &sa, nullptr) == 0);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
 	(void)sigaddset(&set, SIGUSR2);
@@ -50,7 +50,7 @@ static void round_(void)
 	say("taken %d", sigtimedwait(&pending, &si, &soon) == SIGHUP);
 	must(sigtimedwait(&pending, &si, &soon) == -1 && errno == EAGAIN);
 	must(runs[SIGUSR1] + runs[SIGUSR2] + runs[SIGHUP] == 0);
-	must(sigprocmask(SIG_SETMASK, &old, NULL) == 0);
+	must(sigprocmask(SIG_SETMASK, &old, nullptr) == 0);
 	say("runs %d %d %d nested %d", runs[SIGUSR1], runs[SIGUSR2], runs[SIGHUP], nested);
 }
 

@@ -23,7 +23,7 @@ static char *page(size_t i)
 
 static void begin(void)
 {
-	all = mmap(NULL, (2 * PAGES + 1) * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	all = mmap(nullptr, (2 * PAGES + 1) * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(all != MAP_FAILED);
 	for (size_t i = 0; i < PAGES; i++) {
 		must(mprotect(page(i), PAGE, PROT_READ | PROT_WRITE) == 0);

@@ -17,7 +17,7 @@
 
 static unsigned char *map(void)
 {
-	unsigned char *p = mmap(NULL, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	unsigned char *p = mmap(nullptr, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	must(p != MAP_FAILED);
 	for (long i = 0; i < PAGES; i += 3)
@@ -82,8 +82,8 @@ static void compile(void)
 	pid_t pid;
 
 	must(fd >= 0 && ftruncate(fd, PAGES * PAGE) == 0);
-	written = mmap(NULL, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	runs = mmap(NULL, (PAGES - 2) * PAGE, PROT_READ | PROT_EXEC, MAP_SHARED, fd, 2 * PAGE);
+	written = mmap(nullptr, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	runs = mmap(nullptr, (PAGES - 2) * PAGE, PROT_READ | PROT_EXEC, MAP_SHARED, fd, 2 * PAGE);
 	must(written != MAP_FAILED && runs != MAP_FAILED && close(fd) == 0);
 	must(run(written + 2 * PAGE, runs, 1) == 1 && run(written + 9 * PAGE, runs + 7 * PAGE, 2) == 2);
 	written[0] = 'w';

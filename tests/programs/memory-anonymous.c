@@ -11,7 +11,7 @@
 
 static void round_(void)
 {
-	unsigned char *p = mmap(NULL, 64 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
+	unsigned char *p = mmap(nullptr, 64 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE,
 				-1, 0);
 	unsigned char *q;
 	uint64_t h = 0;
@@ -26,7 +26,7 @@ static void round_(void)
 	must(q == p + 10 * PAGE && q[2 * PAGE + 12] == 0);
 	h = hash(0, p, 64 * PAGE);
 	say("%016llx", (unsigned long long)h);
-	say_result("no length", mmap(NULL, 0, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED ? -1 : 0);
+	say_result("no length", mmap(nullptr, 0, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED ? -1 : 0);
 	say_result("not aligned", munmap(p + 1, PAGE));
 	must(munmap(p, 64 * PAGE) == 0);
 	say_result("again", munmap(p, 64 * PAGE)); /* nothing there is no error */

@@ -37,8 +37,8 @@ static void look(const uint64_t *page, uint64_t number)
 
 static void begin(void)
 {
-	memory = mmap(NULL, (size_t)PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	moved = mmap(NULL, (size_t)LEAST * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	memory = mmap(nullptr, (size_t)PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	moved = mmap(nullptr, (size_t)LEAST * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(memory != MAP_FAILED && moved != MAP_FAILED);
 	for (uint64_t i = 0; i < PAGES; i++)
 		fill(memory[i], want[i] = i + 1);

@@ -14,7 +14,7 @@ static void round_(void)
 	unsigned char *p;
 	int (*f)(void), sum = 0;
 
-	p = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	p = mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(p != MAP_FAILED);
 	memcpy(&f, &p, sizeof(f));
 	for (int i = 0; i < 6; i++) {

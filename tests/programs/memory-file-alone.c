@@ -49,7 +49,7 @@ static void write_file(bool keep_open)
 	unsigned char c;
 
 	must(fd >= 0 && ftruncate(fd, PAGES * PAGE) == 0);
-	p = mmap(NULL, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	p = mmap(nullptr, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	must(p != MAP_FAILED && (keep_open || close(fd) == 0));
 	for (i = 1; i <= 4; i++) {
 		p[i * 1000] = (unsigned char)i;

@@ -21,7 +21,7 @@ static void round_(void)
 		must(write(fd, block, sizeof(block)) == sizeof(block));
 	}
 	fd = read_only(fd);
-	p = mmap(NULL, 4 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	p = mmap(nullptr, 4 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	must(p != MAP_FAILED);
 	say("%c%c%c%c", p[0], p[4096], p[8192], p[12288]);
 	p[4096] = 'X';

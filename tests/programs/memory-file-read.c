@@ -21,15 +21,15 @@ static void round_(void)
 		block[i] = (char)xorshift(&s);
 	want = hash(0, block + 4096, 5904);
 	must(fd >= 0 && write(fd, block, sizeof(block)) == sizeof(block));
-	shared = mmap(NULL, 5904, PROT_READ, MAP_SHARED, fd, 4096);
-	private_ = mmap(NULL, 10000, PROT_READ, MAP_PRIVATE | MAP_POPULATE, fd, 0);
+	shared = mmap(nullptr, 5904, PROT_READ, MAP_SHARED, fd, 4096);
+	private_ = mmap(nullptr, 10000, PROT_READ, MAP_PRIVATE | MAP_POPULATE, fd, 0);
 	must(shared != MAP_FAILED && private_ != MAP_FAILED && close(fd) == 0 && unlink("f") == 0);
 	must(hash(0, shared, 5904) == want && hash(0, private_ + 4096, 5904) == want);
 	say("%016llx, beyond the end %d", (unsigned long long)want, private_[10001]);
 	must(munmap(shared, 5904) == 0 && munmap(private_, 10000) == 0);
-	say_result("no file", mmap(NULL, 4096, PROT_READ, MAP_PRIVATE, -1, 0) == MAP_FAILED ? -1 : 0);
+	say_result("no file", mmap(nullptr, 4096, PROT_READ, MAP_PRIVATE, -1, 0) == MAP_FAILED ? -1 : 0);
 	fd = open("/", O_RDONLY);
-	say_result("a directory", mmap(NULL, 4096, PROT_READ, MAP_PRIVATE, fd, 0) == MAP_FAILED ? -1 : 0);
+	say_result("a directory", mmap(nullptr, 4096, PROT_READ, MAP_PRIVATE, fd, 0) == MAP_FAILED ? -1 : 0);
 	must(close(fd) == 0);
 }
 

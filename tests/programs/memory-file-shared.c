@@ -19,7 +19,7 @@ static void round_(void)
 
 	burn_ms(8); /* for those that would move it: it stays once it has the mapping */
 	must(fd >= 0 && ftruncate(fd, 8192) == 0);
-	p = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	p = mmap(nullptr, 8192, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	must(p != MAP_FAILED);
 	memcpy(p + 4096, "parent", 6);
 	pid = promise_fork();

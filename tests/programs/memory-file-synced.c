@@ -15,7 +15,7 @@ static void round_(void)
 	char *p;
 
 	must(fd >= 0 && ftruncate(fd, 8192) == 0);
-	p = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	p = mmap(nullptr, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	must(p != MAP_FAILED);
 	p[0] = 'p';
 	say_result("private", msync(p, 8192, MS_SYNC));

@@ -12,7 +12,7 @@
 
 static void round_(void)
 {
-	char *p = mmap(NULL, 8 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *q;
+	char *p = mmap(nullptr, 8 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *q;
 	int fd = open("f", O_CREAT | O_RDWR | O_TRUNC, 0600);
 
 	must(p != MAP_FAILED && fd >= 0 && write(fd, "the file", 8) == 8);

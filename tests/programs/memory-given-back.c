@@ -19,8 +19,8 @@ static void round_(void)
 	memset(block, 'f', sizeof(block));
 	must(fd >= 0 && write(fd, block, sizeof(block)) == sizeof(block));
 	fd = read_only(fd);
-	a = mmap(NULL, 4 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	f = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	a = mmap(nullptr, 4 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	f = mmap(nullptr, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	must(a != MAP_FAILED && f != MAP_FAILED);
 	memset(a, 'a', 4 * 4096);
 	f[0] = f[4096] = 'w';

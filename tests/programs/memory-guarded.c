@@ -46,9 +46,9 @@ static void begin(void)
 {
 	struct sigaction sa = {.sa_sigaction = on_segv, .sa_flags = SA_SIGINFO};
 
-	must(sigaction(SIGSEGV, &sa, NULL) == 0);
-	big = mmap(NULL, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	small = mmap(NULL, 4 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	must(sigaction(SIGSEGV, &sa, nullptr) == 0);
+	big = mmap(nullptr, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	small = mmap(nullptr, 4 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(big != MAP_FAILED && small != MAP_FAILED);
 	for (size_t i = 0; i < PAGES; i++)
 		memset(big + i * PAGE, (int)(i % 251) + 1, PAGE);
@@ -64,7 +64,7 @@ static void look_at_file(void)
 	if (!file) {
 		fd = open("/proc/self/exe", O_RDONLY);
 		must(fd >= 0);
-		file = mmap(NULL, 2 * PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
+		file = mmap(nullptr, 2 * PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
 		must(file != MAP_FAILED && close(fd) == 0);
 	}
 	if (guarded)

@@ -35,7 +35,7 @@ static int touch(volatile char *p, char c)
 /* In memory that was written, and in a file's pages that were read or written; with much other memory, and without. */
 static void by_advice(int fd, size_t size)
 {
-	char *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
+	char *p = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | (fd < 0 ? MAP_ANONYMOUS : 0), fd, 0);
 	int status;
 	pid_t pid;
 
@@ -64,7 +64,7 @@ static void round_(void)
 
 	must(signal(SIGSEGV, on_segv) != SIG_ERR);
 	for (size_t pages = 1; pages <= 16; pages *= 4) {
-		char *p = mmap(NULL, (pages + 1) * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		char *p = mmap(nullptr, (pages + 1) * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 		must(p != MAP_FAILED && mprotect(p + pages * 4096, 4096, PROT_NONE) == 0);
 		at = 0;

@@ -23,7 +23,7 @@ static void round_(void)
 			must(slot[k].p[j] == slot[k].c);
 		if (i % 7 == 0) {
 			free(slot[k].p);
-			slot[k].p = NULL;
+			slot[k].p = nullptr;
 			slot[k].n = 0;
 			continue;
 		}
@@ -36,7 +36,7 @@ static void round_(void)
 	}
 	for (int k = 0; k < 60; k++) {
 		free(slot[k].p);
-		slot[k].p = NULL;
+		slot[k].p = nullptr;
 		slot[k].n = 0;
 	}
 	say("%016llx", (unsigned long long)h);

@@ -13,7 +13,7 @@
 static void round_(void)
 {
 	const size_t n = 4 << 20;
-	char *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *p = mmap(nullptr, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	must(p != MAP_FAILED);
 	(void)madvise(p, n, MADV_HUGEPAGE);

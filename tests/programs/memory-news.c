@@ -29,7 +29,7 @@ static void read_news(const char *what, const char *name, bool open_before)
 		if (open_before)
 			must(close(fd) == 0);
 		fd = open(name, O_RDONLY);
-		p = mmap(NULL, PAGE, PROT_READ, MAP_SHARED, fd, 0);
+		p = mmap(nullptr, PAGE, PROT_READ, MAP_SHARED, fd, 0);
 		must(fd >= 0 && p != MAP_FAILED && p[10] == 0 && write(ready[1], "r", 1) == 1);
 		while (p[10] == 0)
 			must(usleep(500) == 0);

@@ -24,20 +24,20 @@ static void ask(long nodes, long flags)
 static void round_(void)
 {
 	static const long sizes[] = {1, 8, 64, 65, 1024, 1025};
-	char *p = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *p = mmap(nullptr, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	unsigned long allowed[16] = {0};
 
-	say_result("available", syscall(SYS_get_mempolicy, NULL, NULL, 0L, 0L, 0L));
-	say_result("allowed", syscall(SYS_get_mempolicy, NULL, allowed, 1025L, 0L, (long)MPOL_F_MEMS_ALLOWED));
+	say_result("available", syscall(SYS_get_mempolicy, nullptr, nullptr, 0L, 0L, 0L));
+	say_result("allowed", syscall(SYS_get_mempolicy, nullptr, allowed, 1025L, 0L, (long)MPOL_F_MEMS_ALLOWED));
 	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
 		say_result("set", syscall(SYS_set_mempolicy, (long)MPOL_INTERLEAVE, allowed, sizes[i]));
 		ask(sizes[i], 0);
-		say_result("reset", syscall(SYS_set_mempolicy, (long)MPOL_DEFAULT, NULL, 0L));
+		say_result("reset", syscall(SYS_set_mempolicy, (long)MPOL_DEFAULT, nullptr, 0L));
 		ask(sizes[i], MPOL_F_MEMS_ALLOWED);
 	}
 	must(p != MAP_FAILED);
 	p[0] = 7;
-	say_result("near", syscall(SYS_mbind, p, 4096L, (long)MPOL_PREFERRED, NULL, 0L, 0L));
+	say_result("near", syscall(SYS_mbind, p, 4096L, (long)MPOL_PREFERRED, nullptr, 0L, 0L));
 	must(p[0] == 7 && munmap(p, 8192) == 0);
 }
 

@@ -35,7 +35,7 @@ static bool writable(volatile char *p)
 
 static void round_(void)
 {
-	char *p = mmap(NULL, 5 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *p = mmap(nullptr, 5 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	must(p != MAP_FAILED && signal(SIGSEGV, on_segv) != SIG_ERR);
 	memset(p, 'm', 5 * 4096);

@@ -21,7 +21,7 @@
 #define RW (PROT_READ | PROT_WRITE)
 
 static struct mapping {
-	uint64_t (*at)[LAST + 1]; /* NULL: there is none */
+	uint64_t (*at)[LAST + 1]; /* nullptr: there is none */
 	size_t pages;
 	bool whole; /* the kernel has it as one piece, as mremap() wants */
 	bool filed, closed, wiped; /* it began as the file; it is PROT_NONE; a child gets zeros */
@@ -67,7 +67,7 @@ static void *map(void *at, size_t n, size_t page)
 static void make(struct mapping *m)
 {
 	*m = (struct mapping){.pages = 1 + below(below(4) ? MOST : 8), .whole = true, .filed = below(4) == 0};
-	m->at = map(NULL, m->pages, m->filed ? 0 : MOST);
+	m->at = map(nullptr, m->pages, m->filed ? 0 : MOST);
 	expect(m, 0, m->pages, m->filed ? 0 : MOST);
 }
 
@@ -82,7 +82,7 @@ static void remap(struct mapping *m)
 		flags |= MREMAP_DONTUNMAP;
 		n = m->pages;
 	}
-	to = flags & MREMAP_FIXED ? map(NULL, n, MOST) : NULL;
+	to = flags & MREMAP_FIXED ? map(nullptr, n, MOST) : nullptr;
 	m->at = mremap(old, m->pages * PAGE, n * PAGE, flags, to);
 	must(m->at != MAP_FAILED);
 	if (flags & MREMAP_DONTUNMAP)
@@ -140,12 +140,12 @@ static void change(struct mapping *m)
 	switch (below(24)) {
 	case 0:
 		must(munmap(m->at, m->pages * PAGE) == 0);
-		m->at = NULL;
+		m->at = nullptr;
 		return;
 	case 1:
 		must(munmap(m->at[from], (m->pages - from) * PAGE) == 0);
 		m->pages = from;
-		m->at = from ? m->at : NULL;
+		m->at = from ? m->at : nullptr;
 		return;
 	case 2:
 	case 3:

@@ -10,7 +10,7 @@
 static void round_(void)
 {
 	size_t n = 8 * 4096;
-	char *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *q, *place;
+	char *p = mmap(nullptr, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *q, *place;
 
 	must(p != MAP_FAILED);
 	for (size_t i = 0; i < n; i++)
@@ -20,7 +20,7 @@ static void round_(void)
 	must(q != MAP_FAILED && q[n] == 0 && q[64 * 4096 - 1] == 0);
 	say("%016llx", (unsigned long long)hash(0, q, n));
 	must(mremap(q, 64 * 4096, 3 * 4096, 0) == q);
-	place = mmap(NULL, n, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	place = mmap(nullptr, n, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	p = mremap(q, 3 * 4096, n, MREMAP_MAYMOVE | MREMAP_FIXED, place);
 	must(p == place);
 	say("%016llx", (unsigned long long)hash(0, p, n));

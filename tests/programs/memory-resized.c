@@ -31,7 +31,7 @@ static void write_from(struct mapping *m, uint64_t page)
 static void replace(struct mapping *m, uint64_t pages)
 {
 	must(!m->at || munmap(m->at, m->pages * PAGE) == 0);
-	m->at = mmap(NULL, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	m->at = mmap(nullptr, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(m->at != MAP_FAILED);
 	m->pages = pages;
 	write_from(m, 0);

@@ -12,7 +12,7 @@ static void round_(void)
 {
 	const size_t size = 64UL << 30, step = 5000000123UL;
 	unsigned char resident = 0;
-	char *p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+	char *p = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
 	must(p != MAP_FAILED && madvise(p, size, MADV_NOHUGEPAGE) == 0);
 	for (size_t at = 77; at < size; at += step)

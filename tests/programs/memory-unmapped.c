@@ -35,7 +35,7 @@ static void rewrite_and_map(struct file *f, uint64_t *luck)
 		must(pwrite(fd, &f->mark, sizeof(f->mark), page * PAGE) == sizeof(f->mark));
 	must(close(fd) == 0);
 	fd = open(f->name, O_RDONLY);
-	f->at = mmap(NULL, PAGES * PAGE, PROT_READ, f->mark & 1 ? MAP_SHARED : MAP_PRIVATE, fd, 0);
+	f->at = mmap(nullptr, PAGES * PAGE, PROT_READ, f->mark & 1 ? MAP_SHARED : MAP_PRIVATE, fd, 0);
 	must(f->at != MAP_FAILED && close(fd) == 0);
 	f->first = 0;
 	f->end = PAGES;
@@ -87,7 +87,7 @@ static void *work(void *arg)
 	}
 	for (int i = 0; i < FILES; i++)
 		finish_file(&files[i]);
-	return NULL;
+	return nullptr;
 }
 
 /* The child reads what its maker has unmapped. Meanwhile the maker rewrites a file, which has home ask the host. */
@@ -120,9 +120,9 @@ static void round_(void)
 
 	boundary();
 	for (uintptr_t i = 0; i < THREADS; i++)
-		must(pthread_create(&threads[i], NULL, work, (void *)i) == 0);
+		must(pthread_create(&threads[i], nullptr, work, (void *)i) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(threads[i], NULL) == 0);
+		must(pthread_join(threads[i], nullptr) == 0);
 	boundary();
 	leave_to_child();
 }

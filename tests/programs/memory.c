@@ -39,7 +39,7 @@ static void heap(void)
 	for (int k = 0; k < SLOTS; k++) {
 		h = hash(h, p[k], p[k] ? size[k] : 0);
 		free(p[k]);
-		p[k] = NULL;
+		p[k] = nullptr;
 		size[k] = 0;
 	}
 	say("heap %016llx", (unsigned long long)h);
@@ -65,7 +65,7 @@ static void break_(void)
 
 static void mappings(void)
 {
-	unsigned char *a = mmap(NULL, 4 * MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *b;
+	unsigned char *a = mmap(nullptr, 4 * MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), *b;
 	uint64_t h;
 
 	must(a != MAP_FAILED);
@@ -84,8 +84,8 @@ static void mappings(void)
 	b[2 * MIB] = 1;
 	/* A hole cannot be moved as one piece: two calls. */
 	must(munmap(b, 3 * MIB) == 0 && munmap(b + 4 * MIB, 5 * MIB) == 0);
-	a = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	b = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	a = mmap(nullptr, MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	b = mmap(nullptr, MIB, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(a != MAP_FAILED && b != MAP_FAILED);
 	memset(a, 7, MIB);
 	must(mremap(a, MIB, MIB, MREMAP_MAYMOVE | MREMAP_FIXED, b) == b && b[MIB - 1] == 7);

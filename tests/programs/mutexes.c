@@ -27,7 +27,7 @@ static void *player(void *arg)
 		must(pthread_cond_broadcast(&changed) == 0);
 		must(pthread_mutex_unlock(&lock) == 0);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -36,9 +36,9 @@ static void round_(void)
 
 	turn = 0;
 	for (uintptr_t i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, player, (void *)i) == 0);
+		must(pthread_create(&t[i], nullptr, player, (void *)i) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("%u turns %016llx", turn, (unsigned long long)hash(0, order, turn));
 }
 

@@ -63,7 +63,7 @@ static void chosen(void)
 	for (unsigned i = 0; i < PAGES; i++) {
 		int prot = PROT_READ | PROT_WRITE | (i & 1 ? PROT_EXEC : 0); /* each a mapping of its own */
 
-		p[i] = mmap(NULL, PAGE, prot, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		p[i] = mmap(nullptr, PAGE, prot, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 		must(p[i] != MAP_FAILED);
 		fill(p[i], PAGE, (unsigned char)i);
 	}
@@ -90,7 +90,7 @@ static void on_fault(int sig, siginfo_t *info, void *context)
 static void nowhere_to_store(void)
 {
 	struct sigaction act = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO}, old;
-	struct timespec *bad = mmap(NULL, PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), good;
+	struct timespec *bad = mmap(nullptr, PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), good;
 
 	must(bad != MAP_FAILED && sigaction(SIGSEGV, &act, &old) == 0);
 	boundary();
@@ -99,7 +99,7 @@ static void nowhere_to_store(void)
 	else
 		must(fault_at == bad);
 	must(clock_gettime(CLOCK_REALTIME, &good) == 0 && good.tv_sec > 1000000);
-	must(sigaction(SIGSEGV, &old, NULL) == 0 && munmap(bad, PAGE) == 0);
+	must(sigaction(SIGSEGV, &old, nullptr) == 0 && munmap(bad, PAGE) == 0);
 }
 
 /* As boundary(), but it waits inside of code that it has written to p. */

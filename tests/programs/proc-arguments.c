@@ -27,7 +27,7 @@ static void round_(void)
 	n = read(fd, text, sizeof(text) - 1);
 	must(n > 0 && close(fd) == 0);
 	text[n] = '\0';
-	say("has a path %d", memmem(text, (size_t)n, "PATH=", 5) != NULL);
+	say("has a path %d", memmem(text, (size_t)n, "PATH=", 5) != nullptr);
 }
 
 int main(void)

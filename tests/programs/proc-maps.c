@@ -10,9 +10,9 @@
 
 static void round_(void)
 {
-	char *p = mmap(NULL, 5 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), line[400];
+	char *p = mmap(nullptr, 5 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), line[400];
 	char flags[8] = "", of_code[8] = "";
-	bool code = false, heap = malloc(1) != NULL, stack = false;
+	bool code = false, heap = malloc(1) != nullptr, stack = false;
 	unsigned long from, to;
 	FILE *f;
 	int lines = 0, n = 0;
@@ -26,7 +26,7 @@ static void round_(void)
 		if (from >= (unsigned long)p && to <= (unsigned long)p + 5 * 4096 && strcmp(flags, "r--p") == 0)
 			n++;
 		if (from <= (unsigned long)round_ && to > (unsigned long)round_) {
-			code = strstr(line, "proc-maps") != NULL;
+			code = strstr(line, "proc-maps") != nullptr;
 			memcpy(of_code, flags, sizeof(flags));
 		}
 		stack |= from <= (unsigned long)line && to > (unsigned long)line && strstr(line, "[stack]");

@@ -18,7 +18,7 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	f = fopen("/proc/self/status", "re");
 	must(f);
 	while (fgets(line, sizeof(line), f)) {
@@ -32,7 +32,7 @@ static void round_(void)
 		    strncmp(line, "SigBlk:", 7) == 0)
 			say("%.*s", (int)strlen(line) - 1, line);
 	}
-	must(fclose(f) == 0 && sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(fclose(f) == 0 && sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 	say("ids %d", found);
 	f = fopen("/proc/self/stat", "re");
 	must(f && fgets(line, sizeof(line), f) && fclose(f) == 0);

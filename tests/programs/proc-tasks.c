@@ -17,7 +17,7 @@ static void *thread(void *arg)
 	ids[(intptr_t)arg] = gettid();
 	(void)pthread_barrier_wait(&together);
 	(void)pthread_barrier_wait(&together);
-	return NULL;
+	return nullptr;
 }
 
 static int count(bool *known)
@@ -46,15 +46,15 @@ static void round_(void)
 	bool known;
 	int n;
 
-	must(pthread_barrier_init(&together, NULL, 4) == 0);
+	must(pthread_barrier_init(&together, nullptr, 4) == 0);
 	for (intptr_t i = 0; i < 3; i++)
-		must(pthread_create(&t[i], NULL, thread, (void *)i) == 0);
+		must(pthread_create(&t[i], nullptr, thread, (void *)i) == 0);
 	(void)pthread_barrier_wait(&together);
 	n = count(&known);
 	say("%d threads, all known %d", n, known);
 	(void)pthread_barrier_wait(&together);
 	for (int i = 0; i < 3; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	while (count(&known) > 1) /* a thread can be joined a moment before it is gone */
 		burn_ms(1);
 	must(pthread_barrier_destroy(&together) == 0);

@@ -37,11 +37,11 @@ static size_t read_all(const char *path, char *text, size_t n)
 static void look_at_maps(char *text, size_t n)
 {
 	unsigned long from, to, last = 0;
-	char flags[8], *save = NULL;
+	char flags[8], *save = nullptr;
 	bool code = false;
 
 	must(read_all("/proc/self/maps", text, n) > 100);
-	for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(NULL, "\n", &save)) {
+	for (char *line = strtok_r(text, "\n", &save); line; line = strtok_r(nullptr, "\n", &save)) {
 		/* One that has merged with its neighbour between two reads begins before the last one's end. */
 		must(sscanf(line, "%lx-%lx %7s", &from, &to, flags) == 3 && to > last && to > from);
 		must(strlen(flags) == 4);
@@ -89,7 +89,7 @@ static void *thread(void *arg)
 	look_at_stat("/proc/self/stat", getpid(), text, n);
 	look_at_status(text, n);
 	free(text);
-	return NULL;
+	return nullptr;
 }
 
 static bool is_alone(void)
@@ -106,7 +106,7 @@ static void *begin(void *arg)
 	(void)pthread_barrier_wait(&all);
 	(void)thread(arg);
 	(void)pthread_barrier_wait(&all);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -114,12 +114,12 @@ static void round_(void)
 	static const uintptr_t pieces[] = {97, 1024, 16384};
 	pthread_t t[3];
 
-	must(pthread_barrier_init(&all, NULL, 4) == 0);
+	must(pthread_barrier_init(&all, nullptr, 4) == 0);
 	for (int i = 0; i < 3; i++)
-		must(pthread_create(&t[i], NULL, begin, (void *)pieces[i]) == 0);
+		must(pthread_create(&t[i], nullptr, begin, (void *)pieces[i]) == 0);
 	(void)begin((void *)(uintptr_t)333);
 	for (int i = 0; i < 3; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	while (!is_alone()) /* a thread can be joined a moment before it is gone */
 		burn_ms(1);
 	must(pthread_barrier_destroy(&all) == 0);

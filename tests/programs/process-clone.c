@@ -29,7 +29,7 @@ static void round_(void)
 	pid_t told = 0, pid;
 
 	heard = 0;
-	must(sigaction(SIGUSR1, &sa, NULL) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0);
 	args.pidfd = (uint64_t)&pidfd;
 	args.parent_tid = (uint64_t)&told;
 	pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
@@ -39,7 +39,7 @@ static void round_(void)
 	must(waitpid(pid, &status, __WALL) == pid && close(pidfd) == 0);
 	say("clone3: %d, heard %d", WEXITSTATUS(status), heard);
 	/* The descriptors are shared: what the child opens is open here. */
-	pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, NULL, NULL, NULL, NULL);
+	pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, nullptr, nullptr, nullptr, nullptr);
 	if (pid == 0) {
 		fd = open("/dev/null", O_RDONLY);
 		_exit(fd);

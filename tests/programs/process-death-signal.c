@@ -18,7 +18,7 @@ static void grandchild(int ready, int result)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR2);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && prctl(PR_SET_PDEATHSIG, SIGUSR2) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && prctl(PR_SET_PDEATHSIG, SIGUSR2) == 0);
 	must(prctl(PR_GET_PDEATHSIG, &sig) == 0 && sig == SIGUSR2 && write(ready, "r", 1) == 1);
 	must(sigwaitinfo(&set, &si) == SIGUSR2 && write(result, "t", 1) == 1);
 	_exit(0);

@@ -22,7 +22,7 @@ static void fill(char **args, char *room, int pieces)
 		args[i] = room + (size_t)(i % 26) * PIECE;
 		memset(args[i], 'a' + i % 26, PIECE - 1);
 	}
-	args[pieces] = NULL;
+	args[pieces] = nullptr;
 }
 
 static void check(char **args, int pieces)

@@ -46,7 +46,7 @@ static void round_(void)
 	make_unusable("unusable");
 	if (promise_fork() == 0) {
 		must(setrlimit(RLIMIT_CORE, &none) == 0);
-		(void)execl("./unusable", "me", (char *)NULL);
+		(void)execl("./unusable", "me", (char *)nullptr);
 		_exit(99);
 	}
 	must(wait(&status) > 0 && unlink("unusable") == 0);

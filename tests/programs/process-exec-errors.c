@@ -23,14 +23,14 @@ static void make(const char *name, const char *text, mode_t mode)
 
 static void attempt(const char *what, const char *path)
 {
-	char *argv[] = {"x", NULL}, *envp[] = {NULL};
+	char *argv[] = {"x", nullptr}, *envp[] = {nullptr};
 
 	say_result(what, syscall(SYS_execve, path, argv, envp));
 }
 
 static void round_(void)
 {
-	char *argv[] = {"x", NULL}, long_name[5000];
+	char *argv[] = {"x", nullptr}, long_name[5000];
 	int fd;
 
 	make("plain", "nothing to run", 0755);
@@ -46,8 +46,8 @@ static void round_(void)
 	attempt("below a file", "plain/x");
 	attempt("a bad address", (const char *)8);
 	say_result("a bad list", syscall(SYS_execve, "forbidden", 8L, 8L));
-	say_result("a bad string", syscall(SYS_execve, "lost", (char *[]){"x", (char *)8, NULL}, NULL));
-	say_result("nothing at all", syscall(SYS_execve, NULL, NULL, NULL));
+	say_result("a bad string", syscall(SYS_execve, "lost", (char *[]){"x", (char *)8, nullptr}, nullptr));
+	say_result("nothing at all", syscall(SYS_execve, nullptr, nullptr, nullptr));
 	attempt("no name", "");
 	must(symlink("loop", "loop") == 0);
 	attempt("a loop", "loop");
@@ -61,12 +61,12 @@ static void round_(void)
 	attempt("being written", "lost");
 	must(fd >= 0 && close(fd) == 0);
 	fd = open("plain", O_RDONLY);
-	say_result("by its descriptor", syscall(SYS_execveat, fd, "", argv, NULL, AT_EMPTY_PATH));
-	say_result("no such flag", syscall(SYS_execveat, fd, "", argv, NULL, 0x40000000));
+	say_result("by its descriptor", syscall(SYS_execveat, fd, "", argv, nullptr, AT_EMPTY_PATH));
+	say_result("no such flag", syscall(SYS_execveat, fd, "", argv, nullptr, 0x40000000));
 	must(fd >= 0 && close(fd) == 0);
 	/* Since Linux 6.14: nothing is executed. */
-	say_result("could be", syscall(SYS_execveat, AT_FDCWD, "/bin/sh", argv, NULL, EXECVE_CHECK));
-	say_result("could not be", syscall(SYS_execveat, AT_FDCWD, "forbidden", argv, NULL, EXECVE_CHECK));
+	say_result("could be", syscall(SYS_execveat, AT_FDCWD, "/bin/sh", argv, nullptr, EXECVE_CHECK));
+	say_result("could not be", syscall(SYS_execveat, AT_FDCWD, "forbidden", argv, nullptr, EXECVE_CHECK));
 	must(unlink("loop") == 0);
 	say_result("no descriptor", syscall(SYS_execveat, -1, "x", argv, argv + 1, 0));
 	must(unlink("plain") == 0 && unlink("forbidden") == 0 && unlink("lost") == 0 && unlink("broken") == 0);

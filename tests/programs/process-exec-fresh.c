@@ -84,6 +84,6 @@ int main(int argc, char **argv)
 	(void)snprintf(number, sizeof(number), "%d", n + 1);
 	(void)snprintf(now, sizeof(now), "%d", open_now);
 	(void)snprintf(pid, sizeof(pid), "%d", getpid());
-	(void)execl("/proc/self/exe", argv[0], number, now, pid, (char *)NULL);
+	(void)execl("/proc/self/exe", argv[0], number, now, pid, (char *)nullptr);
 	must(!"execl");
 }

@@ -41,14 +41,14 @@ int main(int argc, char **argv)
 	(void)snprintf(number, sizeof(number), "%d", n + 1);
 	(void)snprintf(text, sizeof(text), "%d", getpid());
 	if (n % 4 == 1)
-		(void)execl("/proc/self/exe", "me", number, text, (char *)NULL);
+		(void)execl("/proc/self/exe", "me", number, text, (char *)nullptr);
 	if (n % 4 == 2)
-		(void)execl("./program", "me", number, text, (char *)NULL);
+		(void)execl("./program", "me", number, text, (char *)nullptr);
 	if (n % 4 == 3) {
 		fd = open("..", O_PATH | O_DIRECTORY | O_CLOEXEC);
-		(void)syscall(SYS_execveat, fd, "there/program", (char *[]){"me", number, text, NULL}, environ, 0);
+		(void)syscall(SYS_execveat, fd, "there/program", (char *[]){"me", number, text, nullptr}, environ, 0);
 	}
 	fd = open("/proc/self/exe", O_PATH | O_CLOEXEC);
-	(void)fexecve(fd, (char *[]){"me", number, text, NULL}, environ);
+	(void)fexecve(fd, (char *[]){"me", number, text, nullptr}, environ);
 	must(!"exec");
 }

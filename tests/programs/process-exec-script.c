@@ -20,7 +20,7 @@ static void round_(void)
 	pid = promise_fork();
 	if (pid == 0) {
 		must(dup2(p[1], 1) == 1);
-		(void)execl("./script", "ignored", "an argument", "another", (char *)NULL);
+		(void)execl("./script", "ignored", "an argument", "another", (char *)nullptr);
 		_exit(99);
 	}
 	must(close(p[1]) == 0 && waitpid(pid, &status, 0) == pid && read(p[0], text, sizeof(text) - 1) > 0);

@@ -30,8 +30,8 @@ static void copy_self(const char *name)
 /* Another user, who has executed something since: only then may it leave home. */
 static void as_other(void)
 {
-	must(setgroups(0, NULL) == 0 && setresgid(OTHER, OTHER, OTHER) == 0 && setresuid(OTHER, OTHER, OTHER) == 0);
-	(void)execl("/proc/self/exe", "me", "other", (char *)NULL);
+	must(setgroups(0, nullptr) == 0 && setresgid(OTHER, OTHER, OTHER) == 0 && setresuid(OTHER, OTHER, OTHER) == 0);
+	(void)execl("/proc/self/exe", "me", "other", (char *)nullptr);
 	_exit(99);
 }
 
@@ -68,6 +68,6 @@ int main(int argc, char **argv)
 		return 7;
 	must(fflush(stdout) == 0);
 	burn_ms(5);
-	(void)execl("./set-user", "me", "owner", (char *)NULL);
+	(void)execl("./set-user", "me", "owner", (char *)nullptr);
 	return 98;
 }

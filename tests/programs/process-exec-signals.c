@@ -30,12 +30,12 @@ static void prepare(int n)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
 	(void)sigaddset(&set, SIGRTMIN);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && raise(SIGUSR1) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && raise(SIGUSR1) == 0);
 	for (int i = 0; i < 2; i++)
 		must(sigqueue(getpid(), SIGRTMIN, (union sigval){.sival_int = n + i}) == 0);
-	must(sigaction(SIGHUP, &to_handler, NULL) == 0 && signal(SIGUSR2, SIG_IGN) != SIG_ERR &&
-	     sigaltstack(&alternate, NULL) == 0 && setitimer(ITIMER_REAL, &later, NULL) == 0 &&
-	     timer_create(CLOCK_MONOTONIC, NULL, &id) == 0);
+	must(sigaction(SIGHUP, &to_handler, nullptr) == 0 && signal(SIGUSR2, SIG_IGN) != SIG_ERR &&
+	     sigaltstack(&alternate, nullptr) == 0 && setitimer(ITIMER_REAL, &later, nullptr) == 0 &&
+	     timer_create(CLOCK_MONOTONIC, nullptr, &id) == 0);
 }
 
 static void check(int n)
@@ -48,7 +48,7 @@ static void check(int n)
 	sigset_t set;
 	stack_t alternate;
 
-	must(sigprocmask(SIG_BLOCK, NULL, &set) == 0 && sigismember(&set, SIGUSR1) && sigismember(&set, SIGRTMIN) &&
+	must(sigprocmask(SIG_BLOCK, nullptr, &set) == 0 && sigismember(&set, SIGUSR1) && sigismember(&set, SIGRTMIN) &&
 	     !sigismember(&set, SIGHUP));
 	must(sigpending(&set) == 0 && sigismember(&set, SIGUSR1) && !sigismember(&set, SIGUSR2));
 	(void)sigemptyset(&set);
@@ -58,9 +58,9 @@ static void check(int n)
 		     info.si_pid == getpid());
 	(void)sigaddset(&set, SIGUSR1);
 	must(sigtimedwait(&set, &info, &now) == SIGUSR1 && sigtimedwait(&set, &info, &now) == -1);
-	must(sigaction(SIGHUP, NULL, &was) == 0 && was.sa_handler == SIG_DFL);
-	must(sigaction(SIGUSR2, NULL, &was) == 0 && was.sa_handler == SIG_IGN && raise(SIGUSR2) == 0);
-	must(sigaltstack(NULL, &alternate) == 0 && alternate.ss_flags == SS_DISABLE);
+	must(sigaction(SIGHUP, nullptr, &was) == 0 && was.sa_handler == SIG_DFL);
+	must(sigaction(SIGUSR2, nullptr, &was) == 0 && was.sa_handler == SIG_IGN && raise(SIGUSR2) == 0);
+	must(sigaltstack(nullptr, &alternate) == 0 && alternate.ss_flags == SS_DISABLE);
 	must(getitimer(ITIMER_REAL, &left) == 0 && left.it_value.tv_sec > 900);
 	must(syscall(SYS_timer_gettime, 0, &none) == -1 && errno == EINVAL);
 }
@@ -80,6 +80,6 @@ int main(int argc, char **argv)
 	prepare(n + 1);
 	burn_ms(2);
 	(void)snprintf(number, sizeof(number), "%d", n + 1);
-	(void)execl("/proc/self/exe", argv[0], number, (char *)NULL);
+	(void)execl("/proc/self/exe", argv[0], number, (char *)nullptr);
 	must(!"execl");
 }

@@ -20,8 +20,8 @@ static void pause_once(void)
 {
 	static const struct itimerval often = {{0, 2000}, {0, 2000}}, never;
 
-	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &often, NULL) == 0);
-	must(pause() < 0 && setitimer(ITIMER_REAL, &never, NULL) == 0);
+	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &often, nullptr) == 0);
+	must(pause() < 0 && setitimer(ITIMER_REAL, &never, nullptr) == 0);
 }
 
 static void round_(void)

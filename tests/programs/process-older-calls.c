@@ -16,12 +16,12 @@ static void round_(void)
 
 	if (pid == 0)
 		_exit(syscall(SYS_getpgrp) == getpgid(0) ? 4 : 5);
-	must(pid > 0 && wait4((pid_t)pid, &status, 0, NULL) == pid);
+	must(pid > 0 && wait4((pid_t)pid, &status, 0, nullptr) == pid);
 	say("fork %d", WEXITSTATUS(status));
 	pid = vfork();
 	if (pid == 0)
 		_exit(6);
-	must(pid > 0 && wait4((pid_t)pid, &status, 0, NULL) == pid);
+	must(pid > 0 && wait4((pid_t)pid, &status, 0, nullptr) == pid);
 	say("vfork %d", WEXITSTATUS(status));
 	say("group %d", syscall(SYS_getpgrp) == getpgid(0));
 }

@@ -43,15 +43,16 @@ static void round_(void)
 	pidfd = -1;
 	lowest = dup(1);
 	must(lowest >= 0 && close(lowest) == 0);
-	await_child("its own memory", (clone)(what_it_has, stack + sizeof(stack), CLONE_PIDFD | SIGCHLD, NULL, &pidfd));
+	await_child("its own memory",
+		    (clone)(what_it_has, stack + sizeof(stack), CLONE_PIDFD | SIGCHLD, nullptr, &pidfd));
 	await_child("its maker's",
-		    (clone)(what_it_has, stack + sizeof(stack), CLONE_PIDFD | CLONE_VM | CLONE_VFORK, NULL, &pidfd));
+		    (clone)(what_it_has, stack + sizeof(stack), CLONE_PIDFD | CLONE_VM | CLONE_VFORK, nullptr, &pidfd));
 	pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
 	while (pid == 0)
 		(void)(pause)();
-	must(syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, NULL, 0) == 0);
+	must(syscall(SYS_pidfd_send_signal, pidfd, SIGTERM, nullptr, 0) == 0);
 	await_child("signalled", pid);
-	say_result("no place for it", syscall(SYS_clone, CLONE_PIDFD | SIGCHLD, NULL, 8, NULL, NULL));
+	say_result("no place for it", syscall(SYS_clone, CLONE_PIDFD | SIGCHLD, nullptr, 8, nullptr, nullptr));
 }
 
 int main(void)

@@ -14,7 +14,8 @@ static void round_(void)
 {
 	posix_spawn_file_actions_t actions;
 	posix_spawnattr_t attr;
-	char *argv[] = {"sh", "-c", "echo \"out $X\"; echo err >&2; exit 6", NULL}, *envp[] = {"X=from here", NULL};
+	char *argv[] = {"sh", "-c", "echo \"out $X\"; echo err >&2; exit 6", nullptr},
+	     *envp[] = {"X=from here", nullptr};
 	char text[64];
 	int p[2], status;
 	ssize_t n, at = 0;
@@ -32,7 +33,7 @@ static void round_(void)
 	text[at] = '\0';
 	must(waitpid(pid, &status, 0) == pid);
 	say("%s%d", text, WEXITSTATUS(status));
-	say("no such program %d", posix_spawn(&pid, "/none", NULL, NULL, argv, envp) == ENOENT);
+	say("no such program %d", posix_spawn(&pid, "/none", nullptr, nullptr, argv, envp) == ENOENT);
 	must(posix_spawn_file_actions_destroy(&actions) == 0 && posix_spawnattr_destroy(&attr) == 0 &&
 	     close(p[0]) == 0);
 }

@@ -33,7 +33,7 @@ static unsigned long ask(int sig)
 {
 	struct action old;
 
-	if (act(sig, NULL, &old) != 0)
+	if (act(sig, nullptr, &old) != 0)
 		return 1000;
 	return (old.handler > 1 ? 2 : old.handler) + old.flags % 91 + old.mask % 97 + old.restorer % 2;
 }
@@ -57,9 +57,10 @@ static int in_child(enum then then)
 		    .flags = sig % 2 ? SA_RESTART : 0, .restorer = sig % 3, .mask = ~0UL << sig % 9};
 
 		told = told * 31 + ask(sig);
-		told = told * 31 + (unsigned long)act(sig, &dfl, NULL);
+		told = told * 31 + (unsigned long)act(sig, &dfl, nullptr);
 		if (then == FAILS && sig == 20)
-			told = told * 31 + (unsigned long)(act(21, (void *)8, NULL) + 100 * act(22, NULL, (void *)8));
+			told = told * 31 +
+			       (unsigned long)(act(21, (void *)8, nullptr) + 100 * act(22, nullptr, (void *)8));
 	}
 	if (then == RAISES)
 		(void)(syscall)(SYS_kill, (syscall)(SYS_getpid), SIGUSR1);
@@ -85,8 +86,8 @@ static void round_(void)
 {
 	struct sigaction sa = {.sa_handler = on_signal}, ignore = {.sa_handler = SIG_IGN};
 
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && sigaction(SIGTERM, &sa, NULL) == 0);
-	must(sigaction(SIGPIPE, &ignore, NULL) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && sigaction(SIGTERM, &sa, nullptr) == 0);
+	must(sigaction(SIGPIPE, &ignore, nullptr) == 0);
 	for (enum then then = ENDS; then <= RAISES; then++)
 		child_then(then);
 }

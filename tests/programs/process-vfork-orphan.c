@@ -18,7 +18,7 @@
 
 static void maker(int fd, int tell)
 {
-	const volatile unsigned char *m = mmap(NULL, PAGES * PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
+	const volatile unsigned char *m = mmap(nullptr, PAGES * PAGE, PROT_READ, MAP_PRIVATE, fd, 0);
 	pid_t me = getpid();
 	long sum = 0;
 

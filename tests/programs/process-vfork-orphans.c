@@ -24,7 +24,7 @@ static int file, born[2], go[2];
 /* The child ends with the sum. */
 static void *lend(void *arg)
 {
-	const volatile char *m = mmap(NULL, PAGES * APART, PROT_READ, MAP_PRIVATE, file, 0);
+	const volatile char *m = mmap(nullptr, PAGES * APART, PROT_READ, MAP_PRIVATE, file, 0);
 	pid_t maker = getpid();
 	char sum = 0;
 
@@ -48,7 +48,7 @@ static void maker(void)
 
 	must(pipe(born) == 0 && pipe(go) == 0);
 	for (int i = 0; i < CHILDREN; i++)
-		must(pthread_create(&t, NULL, lend, NULL) == 0 && read(born[0], &byte, 1) == 1);
+		must(pthread_create(&t, nullptr, lend, nullptr) == 0 && read(born[0], &byte, 1) == 1);
 	must(write(go[1], zeros, CHILDREN) == CHILDREN);
 	(void)kill(getpid(), SIGKILL);
 }

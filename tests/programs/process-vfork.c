@@ -23,7 +23,7 @@ static void round_(void)
 	say("written %d, ended with %d", written, WEXITSTATUS(status));
 	pid = vfork();
 	if (pid == 0) {
-		(void)execl("/bin/sh", "sh", "-c", "exit 5", (char *)NULL);
+		(void)execl("/bin/sh", "sh", "-c", "exit 5", (char *)nullptr);
 		_exit(99);
 	}
 	must(waitpid(pid, &status, 0) == pid);

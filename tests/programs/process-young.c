@@ -51,7 +51,7 @@ static void block_all(void)
 {
 	sigset_t all;
 
-	must(sigfillset(&all) == 0 && sigprocmask(SIG_BLOCK, &all, NULL) == 0);
+	must(sigfillset(&all) == 0 && sigprocmask(SIG_BLOCK, &all, nullptr) == 0);
 }
 
 static void drop_handler(void)
@@ -84,15 +84,15 @@ static void own_actions(void)
 		_exit(signal(SIGUSR1, SIG_IGN) != SIG_DFL);
 	}
 	must(signal(SIGUSR1, on_signal) == SIG_DFL && end_of(pid) == 0);
-	must(sigaction(SIGUSR1, NULL, &now) == 0 && now.sa_handler == on_signal);
+	must(sigaction(SIGUSR1, nullptr, &now) == 0 && now.sa_handler == on_signal);
 	must(signal(SIGUSR1, SIG_DFL) == on_signal);
 }
 
 static void round_(void)
 {
 	boundary();
-	signal_before_exit(SIGTERM, SIGTERM, NULL);
-	signal_before_exit(SIGWINCH, 0, NULL);
+	signal_before_exit(SIGTERM, SIGTERM, nullptr);
+	signal_before_exit(SIGWINCH, 0, nullptr);
 	signal_before_exit(SIGTERM, SIGTERM, block_all);
 	must(signal(SIGUSR1, on_signal) == SIG_DFL);
 	signal_before_exit(SIGUSR1, 0, drop_handler);

@@ -51,7 +51,7 @@ static void round_(void)
 	got[0] = got[1] = got[2] = wrong = 0;
 	for (int k = 0; k < 3; k++) {
 		(void)sigaddset(&set, SIGRTMIN + k);
-		must(sigaction(SIGRTMIN + k, &sa, NULL) == 0);
+		must(sigaction(SIGRTMIN + k, &sa, nullptr) == 0);
 	}
 	must(sigprocmask(SIG_BLOCK, &set, &old) == 0 && pipe(gate) == 0);
 	child = promise_fork();
@@ -66,7 +66,7 @@ static void round_(void)
 	}
 	must(close(gate[0]) == 0 && close(gate[1]) == 0);
 	burn_ms(10);
-	must(sigprocmask(SIG_SETMASK, &old, NULL) == 0);
+	must(sigprocmask(SIG_SETMASK, &old, nullptr) == 0);
 	while (waitpid(child, &status, 0) < 0)
 		must(errno == EINTR);
 	while (got[0] + got[1] + got[2] < 3 * EACH)

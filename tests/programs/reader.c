@@ -50,7 +50,7 @@ static void read_day(void)
 	int64_t v;
 
 	memset(&box.tv, 0xff, sizeof(box.tv));
-	must(gettimeofday(&box.tv, NULL) == 0);
+	must(gettimeofday(&box.tv, nullptr) == 0);
 	must(box.tv.tv_usec >= 0 && box.tv.tv_usec < 1000000);
 	v = box.tv.tv_sec * NS + box.tv.tv_usec * 1000;
 	/* Cut off, not rounded. */
@@ -62,7 +62,7 @@ static void read_day(void)
 /* It lags behind the fine clock, but is never ahead of it. */
 static void read_second(unsigned i)
 {
-	time_t stored = -1, second = time(i & 1 ? &stored : NULL);
+	time_t stored = -1, second = time(i & 1 ? &stored : nullptr);
 
 	must(stored == (i & 1 ? second : -1));
 	not_back(3, second * NS);

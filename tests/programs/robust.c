@@ -36,8 +36,8 @@ static void round_(void)
 
 	must(pthread_mutexattr_init(&a) == 0 && pthread_mutexattr_setrobust(&a, PTHREAD_MUTEX_ROBUST) == 0);
 	must(pthread_mutex_init(&robust, &a) == 0);
-	must(pthread_create(&t, NULL, leave_locked, NULL) == 0);
-	must(pthread_join(t, NULL) == 0);
+	must(pthread_create(&t, nullptr, leave_locked, nullptr) == 0);
+	must(pthread_join(t, nullptr) == 0);
 	r = pthread_mutex_lock(&robust);
 	say("the owner is dead: %s", r == EOWNERDEAD ? "yes" : "no");
 	must(r == EOWNERDEAD && pthread_mutex_consistent(&robust) == 0 && pthread_mutex_unlock(&robust) == 0);
@@ -47,8 +47,8 @@ static void round_(void)
 	must(pthread_mutexattr_init(&a) == 0 && pthread_mutexattr_setprotocol(&a, PTHREAD_PRIO_INHERIT) == 0);
 	must(pthread_mutex_init(&inherit, &a) == 0);
 	counter = 0;
-	must(pthread_create(&t, NULL, count, NULL) == 0 && pthread_create(&u, NULL, count, NULL) == 0);
-	must(pthread_join(t, NULL) == 0 && pthread_join(u, NULL) == 0);
+	must(pthread_create(&t, nullptr, count, nullptr) == 0 && pthread_create(&u, nullptr, count, nullptr) == 0);
+	must(pthread_join(t, nullptr) == 0 && pthread_join(u, nullptr) == 0);
 	must(pthread_mutex_destroy(&inherit) == 0 && pthread_mutexattr_destroy(&a) == 0);
 	say("counted to %d", counter);
 }

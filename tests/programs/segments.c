@@ -51,7 +51,7 @@ static void file(void)
 		must(write(fd, page, sizeof(page)) == PAGE);
 	}
 	fd = read_only(fd);
-	m = mmap(NULL, 66 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
+	m = mmap(nullptr, 66 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE, fd, 0);
 	must(m != MAP_FAILED);
 	for (int i = 0; i < 64; i += 3)
 		m[i * PAGE + 5] = '!';
@@ -66,11 +66,11 @@ static void file(void)
 static void round_(void)
 {
 	struct sigaction sa = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO};
-	unsigned char *guard = mmap(NULL, 3 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	unsigned char *guard = mmap(nullptr, 3 * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	uint64_t s = 3;
 
 	must(guard != MAP_FAILED);
-	must(sigaction(SIGSEGV, &sa, NULL) == 0 && sigaction(SIGBUS, &sa, NULL) == 0);
+	must(sigaction(SIGSEGV, &sa, nullptr) == 0 && sigaction(SIGBUS, &sa, nullptr) == 0);
 	memset(bss, 0, sizeof(bss));
 	for (size_t i = 0; i < BSS; i += PAGE)
 		bss[i + xorshift(&s) % PAGE] = (unsigned char)xorshift(&s);

@@ -41,13 +41,13 @@ static void change(struct slot *s, uint64_t luck)
 
 	if (!s->p) {
 		s->pages = luck / 16 % PAGES_MAX + 1;
-		s->p = mmap(NULL, s->pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		s->p = mmap(nullptr, s->pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 		must(s->p != MAP_FAILED);
 		s->prot = PROT_READ | PROT_WRITE;
 		memset(s->seed, 0, sizeof(s->seed));
 	} else if (luck % 16 == 0) {
 		must(munmap(s->p, s->pages * PAGE) == 0);
-		s->p = NULL;
+		s->p = nullptr;
 	} else if (luck % 16 < 3) {
 		s->prot ^= PROT_WRITE;
 		must(mprotect(s->p, s->pages * PAGE, s->prot) == 0);

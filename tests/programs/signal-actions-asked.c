@@ -25,7 +25,7 @@ static sigjmp_buf back;
 
 static long ask(long sig, void *ret)
 {
-	return (syscall)(SYS_rt_sigaction, sig, NULL, ret, 8);
+	return (syscall)(SYS_rt_sigaction, sig, nullptr, ret, 8);
 }
 
 static void ask_all(struct actions *ret)
@@ -47,11 +47,11 @@ static void round_(void)
 	struct sigaction sa = {.sa_handler = on_signal};
 	static struct actions before, after;
 
-	must(sigaction(SIGILL, &sa, NULL) == 0);
+	must(sigaction(SIGILL, &sa, nullptr) == 0);
 	sa.sa_flags = (int)SA_RESETHAND;
 	handled = 0;
-	must(sigaction(SIGALRM, &sa, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = 5000}, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = 5000}, nullptr) == 0);
 	while (!handled)
 		ask_all(&before);
 	say("reset in its handler %d", in_handler.of[SIGALRM].handler == (uintptr_t)SIG_DFL);

@@ -33,9 +33,9 @@ static void on_usr1(int sig, siginfo_t *si, void *context)
 
 	(void)sig;
 	(void)si;
-	must(sigaltstack(NULL, &now) == 0);
+	must(sigaltstack(nullptr, &now) == 0);
 	used += on_it() && now.ss_flags == SS_ONSTACK && u->uc_stack.ss_sp == room;
-	refused += sigaltstack(&other, NULL) == -1 && errno == EPERM;
+	refused += sigaltstack(&other, nullptr) == -1 && errno == EPERM;
 	must(raise(SIGUSR2) == 0);
 }
 
@@ -46,15 +46,15 @@ static void round_(void)
 	stack_t ss = {.ss_sp = room, .ss_size = sizeof(room)}, now, small = {.ss_sp = room, .ss_size = 100};
 
 	used = nested = refused = 0;
-	must(sigaltstack(&ss, NULL) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0 &&
-	     sigaction(SIGUSR2, &inner, NULL) == 0);
+	must(sigaltstack(&ss, nullptr) == 0 && sigaction(SIGUSR1, &sa, nullptr) == 0 &&
+	     sigaction(SIGUSR2, &inner, nullptr) == 0);
 	for (int i = 0; i < 3; i++)
 		must(raise(SIGUSR1) == 0 && !on_it());
-	must(sigaltstack(NULL, &now) == 0);
+	must(sigaltstack(nullptr, &now) == 0);
 	say("used %d, nested %d, refused %d, flags now %d", used, nested, refused, now.ss_flags);
-	say_result("too small", sigaltstack(&small, NULL));
+	say_result("too small", sigaltstack(&small, nullptr));
 	ss.ss_flags = SS_DISABLE;
-	must(sigaltstack(&ss, NULL) == 0 && raise(SIGUSR2) == 0);
+	must(sigaltstack(&ss, nullptr) == 0 && raise(SIGUSR2) == 0);
 	say("nested %d", nested);
 }
 

@@ -27,7 +27,7 @@ static unsigned long ask(int sig)
 {
 	struct action old;
 
-	must(syscall(SYS_rt_sigaction, sig, NULL, &old, 8) == 0);
+	must(syscall(SYS_rt_sigaction, sig, nullptr, &old, 8) == 0);
 	return (old.handler > 1 ? 2 : old.handler) + old.flags % 91 + old.mask % 97 + (old.restorer ? 7 : 0);
 }
 
@@ -46,15 +46,15 @@ static void discard(void)
 	struct sigaction dfl = {.sa_handler = SIG_DFL};
 	sigset_t set, waiting;
 
-	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGWINCH) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
-	must(sigaction(SIGWINCH, &dfl, NULL) == 0);
+	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGWINCH) == 0 && sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
+	must(sigaction(SIGWINCH, &dfl, nullptr) == 0);
 	for (int i = 0; i < 3; i++) {
 		must(kill(getpid(), SIGWINCH) == 0 && sigpending(&waiting) == 0 &&
 		     sigismember(&waiting, SIGWINCH) == 1);
-		must(sigaction(SIGWINCH, &dfl, NULL) == 0);
+		must(sigaction(SIGWINCH, &dfl, nullptr) == 0);
 		must(sigpending(&waiting) == 0 && sigismember(&waiting, SIGWINCH) == 0);
 	}
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 static void round_(void)
@@ -66,13 +66,13 @@ static void round_(void)
 	int status;
 
 	discard();
-	must(sigfillset(&sa.sa_mask) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0);
+	must(sigfillset(&sa.sa_mask) == 0 && sigaction(SIGUSR1, &sa, nullptr) == 0);
 	sa.sa_flags = (int)SA_RESETHAND;
-	must(sigaction(SIGUSR2, &sa, NULL) == 0 && syscall(SYS_rt_sigaction, SIGPIPE, &raw, NULL, 8) == 0);
+	must(sigaction(SIGUSR2, &sa, nullptr) == 0 && syscall(SYS_rt_sigaction, SIGPIPE, &raw, nullptr, 8) == 0);
 	before = ask_all();
 	must(before == ask_all());
 	say("all of them: %lx", before);
-	must(raise(SIGUSR2) == 0 && sigaction(SIGUSR2, NULL, &old) == 0 && old.sa_handler == SIG_DFL);
+	must(raise(SIGUSR2) == 0 && sigaction(SIGUSR2, nullptr, &old) == 0 && old.sa_handler == SIG_DFL);
 	say("afterwards: %lx, flags %x", ask_all(), (unsigned)old.sa_flags);
 	pid = fork();
 	if (pid == 0) {
@@ -81,11 +81,11 @@ static void round_(void)
 		_exit(ask(SIGUSR1) == ask(SIGUSR1) ? 3 : 4);
 	}
 	must(waitpid(pid, &status, 0) == pid && WEXITSTATUS(status) == 3);
-	must(sigaction(SIGUSR1, NULL, &old) == 0 && old.sa_handler == on_signal);
-	must(syscall(SYS_rt_sigaction, SIGKILL, &raw, NULL, 8) == -1 &&
-	     syscall(SYS_rt_sigaction, SIGUSR1, 1, NULL, 8) == -1);
-	must(syscall(SYS_rt_sigaction, SIGUSR1, NULL, 1, 8) == -1 &&
-	     syscall(SYS_rt_sigaction, 65, NULL, NULL, 8) == -1);
+	must(sigaction(SIGUSR1, nullptr, &old) == 0 && old.sa_handler == on_signal);
+	must(syscall(SYS_rt_sigaction, SIGKILL, &raw, nullptr, 8) == -1 &&
+	     syscall(SYS_rt_sigaction, SIGUSR1, 1, nullptr, 8) == -1);
+	must(syscall(SYS_rt_sigaction, SIGUSR1, nullptr, 1, 8) == -1 &&
+	     syscall(SYS_rt_sigaction, 65, nullptr, nullptr, 8) == -1);
 	must(signal(SIGPIPE, SIG_DFL) == SIG_IGN);
 }
 

@@ -99,8 +99,8 @@ static void round_(void)
 	int status;
 
 	which = queued = plain = other = 0;
-	must(sigaction(SIGUSR2, &apart, NULL) == 0);
-	must(sigaction(QUEUED, &action, NULL) == 0 && signal(SIGUSR1, on_even) != SIG_ERR &&
+	must(sigaction(SIGUSR2, &apart, nullptr) == 0);
+	must(sigaction(QUEUED, &action, nullptr) == 0 && signal(SIGUSR1, on_even) != SIG_ERR &&
 	     signal(SIGSEGV, on_even) != SIG_ERR);
 	sender = promise_fork();
 	if (sender == 0)

@@ -31,7 +31,7 @@ static void until(int count)
 	must(sigprocmask(SIG_BLOCK, &block, &old) == 0);
 	while (n < count)
 		must(sigsuspend(&old) == -1);
-	must(sigprocmask(SIG_SETMASK, &old, NULL) == 0);
+	must(sigprocmask(SIG_SETMASK, &old, nullptr) == 0);
 	say("code %d status %d", seen[count - 1].si_code, seen[count - 1].si_status);
 }
 
@@ -42,7 +42,7 @@ static void round_(void)
 	pid_t pid;
 
 	n = 0;
-	must(sigaction(SIGCHLD, &sa, NULL) == 0);
+	must(sigaction(SIGCHLD, &sa, nullptr) == 0);
 	pid = promise_fork();
 	if (pid == 0)
 		for (;;)
@@ -55,7 +55,7 @@ static void round_(void)
 	until(3);
 	must(seen[0].si_pid == pid && seen[2].si_pid == pid && waitpid(pid, &status, 0) == pid);
 	sa.sa_flags |= SA_NOCLDWAIT | SA_RESTART;
-	must(sigaction(SIGCHLD, &sa, NULL) == 0);
+	must(sigaction(SIGCHLD, &sa, nullptr) == 0);
 	pid = promise_fork();
 	if (pid == 0)
 		_exit(3);

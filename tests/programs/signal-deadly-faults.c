@@ -33,7 +33,7 @@ static void child(int way)
 	must(setrlimit(RLIMIT_CORE, &none) == 0 && setrlimit(RLIMIT_STACK, &small) == 0);
 	(void)sigfillset(&set);
 	if (way == 0)
-		must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+		must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	if (way == 1)
 		must(signal(SIGSEGV, SIG_IGN) != SIG_ERR);
 	if (way == 2) {

@@ -25,7 +25,7 @@ static void round_(void)
 	struct sigaction sa = {.sa_handler = on_usr1};
 
 	runs = nested = inside = 0;
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && raise(SIGUSR1) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && raise(SIGUSR1) == 0);
 	say("runs %d, nested %d", runs, nested);
 }
 

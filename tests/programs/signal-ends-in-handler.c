@@ -17,7 +17,7 @@ static void ends(int sig)
 static void executes(int sig)
 {
 	(void)sig;
-	(void)execl("/proc/self/exe", "me", "after", (char *)NULL);
+	(void)execl("/proc/self/exe", "me", "after", (char *)nullptr);
 	_exit(99);
 }
 
@@ -43,6 +43,6 @@ int main(int argc, char **argv)
 	if (argc == 1)
 		return promise_run(round_);
 	/* exec keeps the mask of the handler. */
-	must(sigprocmask(SIG_BLOCK, NULL, &set) == 0);
+	must(sigprocmask(SIG_BLOCK, nullptr, &set) == 0);
 	_exit(20 + sigismember(&set, SIGUSR1));
 }

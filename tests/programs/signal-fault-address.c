@@ -30,8 +30,8 @@ static void round_(void)
 	struct sigaction sa = {.sa_sigaction = on_segv, .sa_flags = SA_SIGINFO};
 
 	faults = 0;
-	page = mmap(NULL, 4096, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	must(page != MAP_FAILED && sigaction(SIGSEGV, &sa, NULL) == 0);
+	page = mmap(nullptr, 4096, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	must(page != MAP_FAILED && sigaction(SIGSEGV, &sa, nullptr) == 0);
 	for (int i = 0; i < 3; i++) {
 		must(mprotect(page, 4096, i == 1 ? PROT_NONE : PROT_READ) == 0);
 		((volatile char *)page)[100 + i] = (char)i;

@@ -65,7 +65,7 @@ static void nothing(void)
 static void beyond(void)
 {
 	int fd = open("short", O_CREAT | O_RDWR, 0600);
-	volatile char *p = mmap(NULL, 8192, PROT_READ, MAP_PRIVATE, fd, 0);
+	volatile char *p = mmap(nullptr, 8192, PROT_READ, MAP_PRIVATE, fd, 0);
 
 	must(fd >= 0 && p != MAP_FAILED && close(fd) == 0 && unlink("short") == 0);
 	mapped = (char *)p;
@@ -78,7 +78,7 @@ static void round_(void)
 	const int signals[] = {SIGFPE, SIGILL, SIGTRAP, SIGSEGV, SIGBUS};
 
 	for (int i = 0; i < 5; i++)
-		must(sigaction(signals[i], &sa, NULL) == 0);
+		must(sigaction(signals[i], &sa, nullptr) == 0);
 	expect("division", divide);
 	expect("bad instruction", illegal);
 	expect("trap", trap);

@@ -40,7 +40,7 @@ static void *sends(void *arg)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
+	must(pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0);
 	for (int i = 0; i < SIGNALS; i++) {
 		must(kill(getpid(), SIGUSR1) == 0);
 		while (back <= i)
@@ -56,13 +56,14 @@ static void round_(void)
 	pthread_t waiter, sender;
 
 	got = in_first = told = sent = back = 0;
-	must(pipe(ends) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0);
-	must(pthread_create(&waiter, NULL, waits, NULL) == 0 && pthread_create(&sender, NULL, sends, NULL) == 0);
+	must(pipe(ends) == 0 && sigaction(SIGUSR1, &sa, nullptr) == 0);
+	must(pthread_create(&waiter, nullptr, waits, nullptr) == 0 &&
+	     pthread_create(&sender, nullptr, sends, nullptr) == 0);
 	while (!sent) {
 		(void)syscall(SYS_getppid);
 		back = got;
 	}
-	must(pthread_join(sender, NULL) == 0 && write(ends[1], "", 1) == 1 && pthread_join(waiter, NULL) == 0);
+	must(pthread_join(sender, nullptr) == 0 && write(ends[1], "", 1) == 1 && pthread_join(waiter, nullptr) == 0);
 	must(close(ends[0]) == 0 && close(ends[1]) == 0);
 	/* Now and then the kernel prefers another one, also of a process that nobody touches. */
 	say("%d signals with the sender's siginfo, %s in the first thread", told,

@@ -31,9 +31,9 @@ static void under_flood(void (*work)(int epoll))
 	int epoll = epoll_create1(0);
 	timer_t timer;
 
-	must(epoll >= 0 && signal(SIGALRM, SIG_IGN) != SIG_ERR && timer_create(CLOCK_MONOTONIC, NULL, &timer) == 0);
+	must(epoll >= 0 && signal(SIGALRM, SIG_IGN) != SIG_ERR && timer_create(CLOCK_MONOTONIC, nullptr, &timer) == 0);
 	ask_parent(epoll);
-	must(timer_settime(timer, 0, &often, NULL) == 0);
+	must(timer_settime(timer, 0, &often, nullptr) == 0);
 	work(epoll);
 	work(epoll);
 	must(timer_delete(timer) == 0 && close(epoll) == 0);

@@ -23,10 +23,10 @@ static void round_(void)
 	struct itimerval every = {.it_value = {.tv_usec = 100}, .it_interval = {.tv_usec = 100}}, off = {0};
 	pid_t parent = getppid();
 
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &every, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &every, nullptr) == 0);
 	for (int i = 0; i < 40 || !seen; i++)
 		must(getppid() == parent);
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	say("it has gone on");
 }
 

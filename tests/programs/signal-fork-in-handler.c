@@ -22,7 +22,7 @@ static void round_(void)
 	struct sigaction sa = {.sa_handler = on_usr1};
 	int status;
 
-	must(sigaction(SIGUSR1, &sa, NULL) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0);
 	for (int i = 0; i < 3; i++) {
 		volatile int local = i;
 

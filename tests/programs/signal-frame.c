@@ -30,15 +30,15 @@ static void round_(void)
 	uint32_t mxcsr = 0, xmm = 0, usual = 0x1f80;
 	sigset_t set;
 
-	must(sigaction(SIGTRAP, &sa, NULL) == 0);
+	must(sigaction(SIGTRAP, &sa, nullptr) == 0);
 	__asm__ volatile("pxor %%xmm3, %%xmm3\n\tint3\n\tmovd %%xmm3, %0\n\tstmxcsr %1\n\tldmxcsr %2"
 			 : "=&r"(xmm), "=m"(mxcsr)
 			 : "m"(usual)
 			 : "xmm3", "memory");
-	must(sigprocmask(SIG_BLOCK, NULL, &set) == 0);
+	must(sigprocmask(SIG_BLOCK, nullptr, &set) == 0);
 	say("register %x, mode %x, blocked %d, extended state %d", xmm, mxcsr, sigismember(&set, SIGUSR2), extended);
 	(void)sigemptyset(&set);
-	must(sigprocmask(SIG_SETMASK, &set, NULL) == 0);
+	must(sigprocmask(SIG_SETMASK, &set, nullptr) == 0);
 }
 
 int main(void)

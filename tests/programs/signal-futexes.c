@@ -26,7 +26,7 @@ static void on_tick(int sig)
 
 static void *locks(void *alarm)
 {
-	must(pthread_sigmask(SIG_UNBLOCK, alarm, NULL) == 0);
+	must(pthread_sigmask(SIG_UNBLOCK, alarm, nullptr) == 0);
 	while (ticks < ticks_wanted) {
 		must(pthread_mutex_lock(&mutex) == 0);
 		shared += inside++ > 0;
@@ -34,7 +34,7 @@ static void *locks(void *alarm)
 		inside--;
 		shared += pthread_mutex_unlock(&mutex) != 0;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -45,13 +45,13 @@ static void round_(void)
 	ticks = 0;
 	(void)sigemptyset(&alarm);
 	(void)sigaddset(&alarm, SIGALRM);
-	must(pthread_sigmask(SIG_BLOCK, &alarm, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &(struct itimerval){{0, 20000}, {0, 20000}}, NULL) == 0);
+	must(pthread_sigmask(SIG_BLOCK, &alarm, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &(struct itimerval){{0, 20000}, {0, 20000}}, nullptr) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_create(&threads[i], NULL, locks, &alarm) == 0);
+		must(pthread_create(&threads[i], nullptr, locks, &alarm) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(threads[i], NULL) == 0);
-	must(setitimer(ITIMER_REAL, &(struct itimerval){{0, 0}, {0, 0}}, NULL) == 0);
+		must(pthread_join(threads[i], nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &(struct itimerval){{0, 0}, {0, 0}}, nullptr) == 0);
 	say("%d times two had the mutex", shared);
 }
 
@@ -64,7 +64,7 @@ int main(int argc, char **argv)
 	must(pthread_mutexattr_init(&attributes) == 0);
 	must(pthread_mutexattr_setprotocol(&attributes, PTHREAD_PRIO_INHERIT) == 0);
 	must(pthread_mutex_init(&mutex, &attributes) == 0);
-	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_tick}, NULL) == 0);
+	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_tick}, nullptr) == 0);
 	boundary();
 	return promise_run(round_);
 }

@@ -31,13 +31,13 @@ static void *changes(void *for_thread)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0);
+	must(pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0);
 	while (!created)
 		(void)sched_yield();
 	burn_ms(2);
 	must((for_thread ? tgkill(getpid(), getpid(), SIGUSR1) : kill(getpid(), SIGUSR1)) == 0);
 	must(signal(SIGUSR1, on_signal) != SIG_ERR && write(ends[1], "", 1) == 1);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -50,10 +50,10 @@ static void round_(void)
 		handled = created = 0;
 		must(signal(SIGUSR1, SIG_IGN) != SIG_ERR && pipe(ends) == 0);
 		must(epoll_ctl(ep, EPOLL_CTL_ADD, ends[0], &ev) == 0);
-		must(pthread_create(&other, NULL, changes, i & 1 ? &ev : NULL) == 0);
+		must(pthread_create(&other, nullptr, changes, i & 1 ? &ev : nullptr) == 0);
 		created = 1;
 		n = epoll_wait(ep, &ev, 1, -1);
-		must(pthread_join(other, NULL) == 0 && close(ep) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
+		must(pthread_join(other, nullptr) == 0 && close(ep) == 0 && close(ends[0]) == 0 && close(ends[1]) == 0);
 		if (insists ? n != 1 || handled : n != 1 && (n >= 0 || !handled))
 			say("wait %d gives %d, with %d handled", i, n, handled);
 	}

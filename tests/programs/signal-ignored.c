@@ -20,10 +20,10 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && raise(SIGUSR1) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && raise(SIGUSR1) == 0);
 	must(signal(SIGUSR1, SIG_IGN) != SIG_ERR && sigpending(&now) == 0);
 	say("pending %d", sigismember(&now, SIGUSR1));
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0 && raise(SIGUSR1) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0 && raise(SIGUSR1) == 0);
 	must(signal(SIGUSR2, handler) != SIG_ERR && raise(SIGWINCH) == 0 && raise(SIGCHLD) == 0);
 	say("ignored");
 }
@@ -35,15 +35,15 @@ int main(int argc, char **argv)
 	if (argc > 1) {
 		int code = 0;
 
-		must(sigaction(SIGUSR1, NULL, &sa) == 0);
+		must(sigaction(SIGUSR1, nullptr, &sa) == 0);
 		code += sa.sa_handler == SIG_IGN;
-		must(sigaction(SIGUSR2, NULL, &sa) == 0);
+		must(sigaction(SIGUSR2, nullptr, &sa) == 0);
 		code += 2 * (sa.sa_handler == SIG_DFL);
 		_exit(code);
 	}
 	must(promise_run(round_) == 0);
 	if (promise_fork() == 0) {
-		(void)execl("/proc/self/exe", argv[0], "after", (char *)NULL);
+		(void)execl("/proc/self/exe", argv[0], "after", (char *)nullptr);
 		_exit(99);
 	}
 	must(wait(&argc) > 0);

@@ -28,7 +28,7 @@ static void round_(void)
 	must(signal(SIGALRM, on_alarm) != SIG_ERR);
 	ticks = 0;
 	for (int i = 1; i <= TICKS; i++) {
-		must(setitimer(ITIMER_REAL, &soon, NULL) == 0);
+		must(setitimer(ITIMER_REAL, &soon, nullptr) == 0);
 		while (ticks < i) {
 			uint64_t now = now_ns();
 

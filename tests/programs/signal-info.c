@@ -28,7 +28,7 @@ static void round_(void)
 {
 	struct sigaction sa = {.sa_sigaction = on_signal, .sa_flags = SA_SIGINFO};
 
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && sigaction(SIGALRM, &sa, NULL) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && sigaction(SIGALRM, &sa, nullptr) == 0);
 	must(kill(getpid(), SIGUSR1) == 0);
 	show("kill");
 	must(sigqueue(getpid(), SIGUSR1, (union sigval){.sival_int = 4711}) == 0);

@@ -19,7 +19,7 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGRTMIN + 5);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && pipe(p) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && pipe(p) == 0);
 	must(fcntl(p[0], F_SETOWN_EX, &owner) == 0 && fcntl(p[0], F_GETOWN_EX, &told) == 0 && told.pid == getpid());
 	must(fcntl(p[0], F_SETSIG, SIGRTMIN + 5) == 0 && fcntl(p[0], F_SETFL, O_ASYNC) == 0);
 	for (int i = 0; i < 2; i++) {
@@ -30,7 +30,7 @@ static void round_(void)
 	must(close(p[0]) == 0);
 	while (sigtimedwait(&set, &si, &(struct timespec){0}) > 0)
 		;
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 int main(void)

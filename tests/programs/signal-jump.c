@@ -28,14 +28,14 @@ static void round_(void)
 	must(pipe(p) == 0 && signal(SIGALRM, on_alarm) != SIG_ERR);
 	while (jumps < 4) {
 		if (sigsetjmp(back, 1) == 0) {
-			must(setitimer(ITIMER_REAL, &it, NULL) == 0);
+			must(setitimer(ITIMER_REAL, &it, nullptr) == 0);
 			(void)!read(p[0], &c, 1);
 			must(!"the end of the read");
 		}
 		jumps++;
-		must(sigprocmask(SIG_BLOCK, NULL, &now) == 0 && sigismember(&now, SIGALRM) == 0);
+		must(sigprocmask(SIG_BLOCK, nullptr, &now) == 0 && sigismember(&now, SIGALRM) == 0);
 	}
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
 	say("jumped out of %d waits", jumps);
 }
 

@@ -19,8 +19,8 @@ static int look(void)
 	sigset_t mask, pending;
 	struct sigaction sa;
 
-	must(sigprocmask(SIG_BLOCK, NULL, &mask) == 0 && sigpending(&pending) == 0 &&
-	     sigaction(SIGUSR1, NULL, &sa) == 0);
+	must(sigprocmask(SIG_BLOCK, nullptr, &mask) == 0 && sigpending(&pending) == 0 &&
+	     sigaction(SIGUSR1, nullptr, &sa) == 0);
 	return sigismember(&mask, SIGUSR1) + 2 * sigismember(&pending, SIGUSR1) + 4 * (sa.sa_handler != SIG_DFL);
 }
 
@@ -31,20 +31,20 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0 && signal(SIGUSR1, handler) != SIG_ERR && raise(SIGUSR1) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0 && signal(SIGUSR1, handler) != SIG_ERR && raise(SIGUSR1) == 0);
 	say("we %d", look());
 	for (int i = 0; i < 2; i++) {
 		if (promise_fork() == 0) {
 			if (!i)
 				_exit(look());
 			must(raise(SIGUSR1) == 0);
-			(void)execl("/proc/self/exe", "me", "after", (char *)NULL);
+			(void)execl("/proc/self/exe", "me", "after", (char *)nullptr);
 			_exit(99);
 		}
 		must(wait(&status) > 0);
 		say("%s %d", i ? "after exec" : "the child", WEXITSTATUS(status));
 	}
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 int main(int argc, char **argv)

@@ -31,7 +31,7 @@ static void round_(void)
 	at = 0;
 	memset(order, 0, sizeof(order));
 	for (int i = 0; i <= 4; i++)
-		must(sigaction(SIGRTMIN + i, &sa, NULL) == 0);
+		must(sigaction(SIGRTMIN + i, &sa, nullptr) == 0);
 	must(raise(SIGRTMIN) == 0);
 	say("%s", order);
 }

@@ -25,10 +25,10 @@ static void lose_stack(bool handler, bool blocked)
 	sigset_t set;
 
 	must(setrlimit(RLIMIT_CORE, &(struct rlimit){0}) == 0);
-	must(sigaction(SIGALRM, &act, NULL) == 0 && (!handler || sigaction(SIGSEGV, &act, NULL) == 0));
+	must(sigaction(SIGALRM, &act, nullptr) == 0 && (!handler || sigaction(SIGSEGV, &act, nullptr) == 0));
 	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGSEGV) == 0);
-	must(!blocked || sigprocmask(SIG_BLOCK, &set, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &soon, NULL) == 0);
+	must(!blocked || sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &soon, nullptr) == 0);
 	__asm__ volatile("mov $0x10000, %%rsp\n1:\tpause\n\tjmp 1b" ::: "memory");
 }
 

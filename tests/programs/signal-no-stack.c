@@ -35,14 +35,14 @@ static void round_(void)
 	stack_t ss = {.ss_sp = stack, .ss_size = sizeof(stack)};
 
 	overflows = ticks = 0;
-	must(sigaltstack(&ss, NULL) == 0 && sigaction(SIGALRM, &alarm, NULL) == 0 &&
-	     sigaction(SIGSEGV, &segv, NULL) == 0);
+	must(sigaltstack(&ss, nullptr) == 0 && sigaction(SIGALRM, &alarm, nullptr) == 0 &&
+	     sigaction(SIGSEGV, &segv, nullptr) == 0);
 	if (sigsetjmp(out, 1) == 0) {
-		must(setitimer(ITIMER_REAL, &soon, NULL) == 0);
+		must(setitimer(ITIMER_REAL, &soon, nullptr) == 0);
 		/* Waits with a stack pointer that leads nowhere. */
 		__asm__ volatile("mov $0x10000, %%rsp\n1:\tpause\n\tjmp 1b" ::: "memory");
 	}
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	say("%d on its own stack", overflows);
 }
 

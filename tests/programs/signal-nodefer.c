@@ -40,7 +40,7 @@ static void run(const char *what, void (*handler)(int), int flags, bool mask)
 	if (mask)
 		(void)sigaddset(&sa.sa_mask, SIGUSR2);
 	depth = deepest = others = 0;
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && raise(SIGUSR1) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && raise(SIGUSR1) == 0);
 	say("%s: depth %d, the other inside %d", what, deepest, others);
 }
 

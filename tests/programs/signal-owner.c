@@ -39,7 +39,7 @@ static void round_(void)
 	pthread_t owner;
 
 	must(signal(SIGIO, on_signal) != SIG_ERR);
-	must(pthread_create(&owner, NULL, owns, NULL) == 0 && pthread_join(owner, NULL) == 0);
+	must(pthread_create(&owner, nullptr, owns, nullptr) == 0 && pthread_join(owner, nullptr) == 0);
 }
 
 int main(void)

@@ -26,16 +26,16 @@ static void round_(void)
 	(void)sigfillset(&sa.sa_mask);
 	(void)sigemptyset(&set);
 	for (int i = 0; i < 4; i++) {
-		must(sigaction(signals[i], &sa, NULL) == 0);
+		must(sigaction(signals[i], &sa, nullptr) == 0);
 		(void)sigaddset(&set, signals[i]);
 	}
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	for (int i = 0; i < 4; i++)
 		must(kill(getpid(), signals[i]) == 0 && kill(getpid(), signals[i]) == 0);
 	must(sigpending(&now) == 0);
 	for (int i = 0; i < 4; i++)
 		say("pending %d", sigismember(&now, signals[i]));
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0 && sigpending(&now) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0 && sigpending(&now) == 0);
 	say("%.4s, still pending %d", order, sigismember(&now, SIGUSR1));
 }
 

@@ -37,7 +37,7 @@ static void *pester(void *arg)
 		for (uint64_t until = now_ns() + GAP_NS; now_ns() < until;)
 			sched_yield();
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Each call moves the position, so one that is made twice or not at all shows. */
@@ -70,17 +70,17 @@ static void pestered(void (*calls)(void))
 	boundary();
 	before = handled;
 	enough = false;
-	must(pthread_create(&other, NULL, pester, NULL) == 0);
+	must(pthread_create(&other, nullptr, pester, nullptr) == 0);
 	while (handled == before)
 		sched_yield();
 	calls();
 	enough = true;
-	must(pthread_join(other, NULL) == 0);
+	must(pthread_join(other, nullptr) == 0);
 }
 
 static void round_(void)
 {
-	must(sigaction(SIGURG, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, NULL) == 0);
+	must(sigaction(SIGURG, &(struct sigaction){.sa_handler = on_signal, .sa_flags = SA_RESTART}, nullptr) == 0);
 	pestered(seek);
 	pestered(mask);
 	boundary();

@@ -27,13 +27,13 @@ static void round_(void)
 	(void)sigfillset(&sa.sa_mask);
 	(void)sigemptyset(&set);
 	for (int i = 0; i < 3; i++) {
-		must(sigaction(SIGRTMIN + i, &sa, NULL) == 0);
+		must(sigaction(SIGRTMIN + i, &sa, nullptr) == 0);
 		(void)sigaddset(&set, SIGRTMIN + i);
 	}
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	for (int i = 0; i < 12; i++)
 		must(sigqueue(getpid(), SIGRTMIN + 2 - i % 3, (union sigval){.sival_int = i}) == 0);
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 	for (int i = 0; i < at; i += 4)
 		say("%d %d %d %d", values[i], values[i + 1], values[i + 2], values[i + 3]);
 }

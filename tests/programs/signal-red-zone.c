@@ -28,7 +28,7 @@ static void round_(void)
 	uint64_t bad = 0;
 
 	ticks = 0;
-	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	/* Fills the zone, waits for five ticks with the direction flag set, and looks at it. */
 	__asm__ volatile(
 	    "movl $16, %%ecx\n"
@@ -42,7 +42,7 @@ static void round_(void)
 	    : "+r"(bad)
 	    : "m"(ticks)
 	    : "rcx", "rdx", "memory", "cc");
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	say("spoilt %llu, direction in the handler %llx", (unsigned long long)bad, (unsigned long long)inside);
 }
 

@@ -27,7 +27,7 @@ static void round_(void)
 	uint64_t b = 21, r12 = 7, r13 = 0;
 
 	heard = 0;
-	must(sigaction(SIGTRAP, &sa, NULL) == 0);
+	must(sigaction(SIGTRAP, &sa, nullptr) == 0);
 	__asm__ volatile("movq %3, %%rbx\n\t"
 			 "movq %0, %%r12\n\t"
 			 "xorl %%r13d, %%r13d\n\t"

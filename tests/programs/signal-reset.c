@@ -23,9 +23,9 @@ static void second_waits(const struct sigaction *sa)
 	sigset_t set, none, waiting;
 
 	must(sigemptyset(&none) == 0 && sigemptyset(&set) == 0 && sigaddset(&set, SIGWINCH) == 0);
-	must(sigaction(SIGWINCH, sa, NULL) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigaction(SIGWINCH, sa, nullptr) == 0 && sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	must(raise(SIGWINCH) == 0 && kill(getpid(), SIGWINCH) == 0 && sigsuspend(&none) < 0);
-	must(sigpending(&waiting) == 0 && sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigpending(&waiting) == 0 && sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 	say("the second waits %d", sigismember(&waiting, SIGWINCH));
 }
 
@@ -37,12 +37,12 @@ static void round_(void)
 
 	runs = 0;
 	must(sigemptyset(&sa.sa_mask) == 0 && sigaddset(&sa.sa_mask, SIGUSR2) == 0);
-	must(sigaction(SIGUSR1, &sa, NULL) == 0 && raise(SIGUSR1) == 0 && sigaction(SIGUSR1, NULL, &now) == 0);
+	must(sigaction(SIGUSR1, &sa, nullptr) == 0 && raise(SIGUSR1) == 0 && sigaction(SIGUSR1, nullptr, &now) == 0);
 	say("runs %d, default %d", runs, now.sa_handler == SIG_DFL);
 	say("flag %d, mask %d", (now.sa_flags & (int)SA_RESETHAND) != 0, sigismember(&now.sa_mask, SIGUSR2));
 	pid = promise_fork();
 	if (pid == 0) {
-		must(sigaction(SIGUSR1, &sa, NULL) == 0);
+		must(sigaction(SIGUSR1, &sa, nullptr) == 0);
 		must(raise(SIGUSR1) == 0 && raise(SIGUSR1) == 0);
 		_exit(0);
 	}

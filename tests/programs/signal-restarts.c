@@ -55,7 +55,7 @@ static long wait_in(char what)
 	case 'r':
 		return recv(s[1], &c, 1, 0);
 	case 'a':
-		return accept(listener, NULL, NULL) >= 0 ? 0 : -1;
+		return accept(listener, nullptr, nullptr) >= 0 ? 0 : -1;
 	case 'w':
 		return waitpid(child, &status, 0) == child ? 0 : -1;
 	default:
@@ -74,10 +74,10 @@ static void attempt(char what, int flags)
 	ticks = flags ? 0 : 3;
 	if (what == 'f')
 		must(flock(locked, LOCK_UN) == 0 && flock(other, LOCK_EX) == 0);
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	r = wait_in(what);
 	e = errno;
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	errno = e;
 	say("%c %s: %s", what, flags ? "SA_RESTART" : "plain", r >= 0 ? "done" : strerrorname_np(e));
 	must(ticks >= 3);

@@ -82,7 +82,7 @@ static long selects(void)
 
 	FD_ZERO(&set);
 	FD_SET(data[0], &set);
-	n = select(data[0] + 1, &set, NULL, NULL, &t);
+	n = select(data[0] + 1, &set, nullptr, nullptr, &t);
 	return n == 1 ? reads() : n;
 }
 
@@ -90,7 +90,7 @@ static long sleeps(void)
 {
 	struct timespec t = {.tv_nsec = LASTS_MS * 1000000L};
 	uint64_t start = now_ns();
-	long r = nanosleep(&t, NULL);
+	long r = nanosleep(&t, nullptr);
 
 	must(now_ns() - start >= LASTS_MS * 1000000ULL);
 	return r < 0 ? r : reads();
@@ -100,7 +100,7 @@ static long sleeps_until(void)
 {
 	uint64_t end = now_ns() + LASTS_MS * 1000000ULL;
 	struct timespec t = {.tv_sec = (time_t)(end / 1000000000), .tv_nsec = (long)(end % 1000000000)};
-	int r = clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &t, NULL);
+	int r = clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &t, nullptr);
 
 	must(now_ns() >= end);
 	errno = r;
@@ -109,7 +109,7 @@ static long sleeps_until(void)
 
 static long waits_for_child(void)
 {
-	return waitpid(-1, NULL, 0) > 0 ? reads() : -1;
+	return waitpid(-1, nullptr, 0) > 0 ? reads() : -1;
 }
 
 static long polls_epoll(void)
@@ -130,7 +130,7 @@ static long waits_for_signal(void)
 	sigset_t set;
 
 	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGUSR1) == 0);
-	return sigwaitinfo(&set, NULL);
+	return sigwaitinfo(&set, nullptr);
 }
 
 static long waits_for_semaphore(void)
@@ -157,7 +157,7 @@ static void one(const char *name, long (*call)(void), bool for_ever)
 	r = call();
 	e = errno;
 	must(close(gate[0]) == 0 && close(gate[1]) == 0);
-	while (wait(NULL) > 0 || errno == EINTR)
+	while (wait(nullptr) > 0 || errno == EINTR)
 		;
 	must(close(data[0]) == 0 && close(data[1]) == 0);
 	errno = e;

@@ -34,7 +34,7 @@ static void *computes(void *arg)
 	(void)arg;
 	while (!end_)
 		;
-	return NULL;
+	return nullptr;
 }
 
 enum cont { DEFAULT, HANDLED, IGNORED, BLOCKED };
@@ -49,7 +49,7 @@ static void set_cont(enum cont how)
 	if (how == IGNORED)
 		must(signal(SIGCONT, SIG_IGN) != SIG_ERR);
 	if (how == BLOCKED)
-		must(signal(SIGCONT, on_cont) != SIG_ERR && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+		must(signal(SIGCONT, on_cont) != SIG_ERR && sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 }
 
 static void child(enum cont how, bool threads)
@@ -65,15 +65,15 @@ static void child(enum cont how, bool threads)
 	/* What is sent to the process is for the main thread. */
 	must(sigemptyset(&mine) == 0 && sigaddset(&mine, SIGUSR1) == 0 && sigaddset(&mine, SIGCONT) == 0);
 	must(pthread_sigmask(SIG_BLOCK, &mine, &old) == 0);
-	must(!threads || pthread_create(&thread, NULL, computes, NULL) == 0);
-	must(pthread_sigmask(SIG_SETMASK, &old, NULL) == 0);
+	must(!threads || pthread_create(&thread, nullptr, computes, nullptr) == 0);
+	must(pthread_sigmask(SIG_SETMASK, &old, nullptr) == 0);
 	for (int i = 1; i <= STOPS; i++) {
 		must(raise(SIGSTOP) == 0);
 		must(usr == i && continued == (how == HANDLED ? i : 0));
 		must(read(gate[0], &byte, 1) == 1); /* before that it must not stop again */
 	}
 	end_ = 1;
-	must(!threads || pthread_join(thread, NULL) == 0);
+	must(!threads || pthread_join(thread, nullptr) == 0);
 	_exit(40 + how);
 }
 

@@ -26,14 +26,14 @@ static void round_(void)
 	(void)sigemptyset(&open_);
 	(void)sigemptyset(&block);
 	(void)sigaddset(&block, SIGALRM);
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && sigprocmask(SIG_BLOCK, &block, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && sigprocmask(SIG_BLOCK, &block, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	for (int i = 1; i <= 4; i++) {
 		must(ticks == i - 1);
 		say_result("suspended", sigsuspend(&open_));
-		must(ticks == i && sigprocmask(SIG_BLOCK, NULL, &now) == 0 && sigismember(&now, SIGALRM) == 1);
+		must(ticks == i && sigprocmask(SIG_BLOCK, nullptr, &now) == 0 && sigismember(&now, SIGALRM) == 1);
 	}
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0 && sigprocmask(SIG_UNBLOCK, &block, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0 && sigprocmask(SIG_UNBLOCK, &block, nullptr) == 0);
 }
 
 int main(void)

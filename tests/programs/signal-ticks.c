@@ -22,7 +22,7 @@ static void round_(void)
 	uint64_t s = 7, t = now_ns();
 
 	ticks = 0;
-	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(signal(SIGALRM, on_alarm) != SIG_ERR && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	while (ticks < 10)
 		xorshift(&s);
 	must(took_ms(t, 20, 60000) && getitimer(ITIMER_REAL, &now) == 0);

@@ -31,7 +31,7 @@ static void round_(void)
 	(void)sigaddset(&set, SIGUSR1);
 	(void)sigaddset(&set, SIGRTMIN);
 	must(signal(SIGUSR1, on_any) != SIG_ERR && signal(SIGRTMIN, on_any) != SIG_ERR);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	say_result("nothing", sigtimedwait(&set, &si, &none));
 	must(sigqueue(getpid(), SIGRTMIN, (union sigval){.sival_int = 5}) == 0 && raise(SIGUSR1) == 0);
 	say_result("first", sigwaitinfo(&set, &si));
@@ -45,7 +45,7 @@ static void round_(void)
 	}
 	must(sigwait(&set, &sig) == 0 && waitpid(pid, &status, 0) == pid && status == 0);
 	say("waited for %d, handlers %d", sig, heard);
-	must(sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 int main(void)

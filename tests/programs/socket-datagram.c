@@ -31,8 +31,8 @@ static void round_(void)
 	must(sendto(a, "", 0, 0, (struct sockaddr *)&to, sizeof(to)) == 0);
 	say_result("received", recvfrom(b, text, sizeof(text), 0, (struct sockaddr *)&from, &n));
 	say("%s from %s", text, from.sun_path);
-	say_result("with room for two", recvfrom(b, text, 2, 0, NULL, NULL));
-	say_result("empty", recvfrom(b, text, sizeof(text), 0, NULL, NULL));
+	say_result("with room for two", recvfrom(b, text, 2, 0, nullptr, nullptr));
+	say_result("empty", recvfrom(b, text, sizeof(text), 0, nullptr, nullptr));
 	must(close(b) == 0);
 	say_result("to nobody", sendto(a, "x", 1, 0, (struct sockaddr *)&to, sizeof(to)));
 	must(unlink("b") == 0);

@@ -22,7 +22,7 @@ static void round_(void)
 	say_result("a pair of the network", socketpair(AF_INET, SOCK_STREAM, 0, (int[2]){0}));
 	say_result("not connected", recv(a, &c, 1, 0));
 	say_result("no peer", getpeername(a, (struct sockaddr *)&peer, &n));
-	say_result("not listening", accept(a, NULL, NULL));
+	say_result("not listening", accept(a, nullptr, nullptr));
 	must(bind(a, (struct sockaddr *)&sa, sizeof(sa)) == 0);
 	n = sizeof(sa);
 	must(getsockname(a, (struct sockaddr *)&sa, &n) == 0 && listen(a, 1) == 0);

@@ -25,11 +25,11 @@ static void round_(void)
 	}
 	must(socketpair(AF_UNIX, SOCK_DGRAM, 0, s) == 0);
 	say_result("sent", sendmmsg(s[0], out, 3, 0));
-	say_result("received", recvmmsg(s[1], got, 3, MSG_DONTWAIT, NULL));
+	say_result("received", recvmmsg(s[1], got, 3, MSG_DONTWAIT, nullptr));
 	for (int i = 0; i < 3; i++)
 		say("%u %u %.7s, cut %d", out[i].msg_len, got[i].msg_len, in[i],
 		    (got[i].msg_hdr.msg_flags & MSG_TRUNC) != 0);
-	say_result("no more", recvmmsg(s[1], got, 3, MSG_DONTWAIT, NULL));
+	say_result("no more", recvmmsg(s[1], got, 3, MSG_DONTWAIT, nullptr));
 	must(close(s[0]) == 0 && close(s[1]) == 0);
 }
 

@@ -33,7 +33,7 @@ static void round_(void)
 	pid = promise_fork();
 	if (pid == 0)
 		client(&sa);
-	s = accept(l, NULL, NULL);
+	s = accept(l, nullptr, nullptr);
 	must(s >= 0 && getsockname(s, (struct sockaddr *)&seen, &n) == 0);
 	say("at %s", seen.sun_path);
 	n = sizeof(seen);

@@ -63,7 +63,7 @@ static void round_(void)
 		talk(s, 3);
 		_exit(0);
 	}
-	s = accept4(l, NULL, NULL, SOCK_CLOEXEC);
+	s = accept4(l, nullptr, nullptr, SOCK_CLOEXEC);
 	must(s >= 0 && fcntl(s, F_GETFD) == FD_CLOEXEC);
 	talk(s, 5);
 	must(waitpid(pid, &status, 0) == pid && status == 0 && close(s) == 0 && close(l) == 0);

@@ -33,7 +33,7 @@ static void round_(void)
 	must(l >= 0 && bind(l, (struct sockaddr *)&sa, sizeof(sa.sun_family)) == 0 && listen(l, 1) == 0);
 	must(setsockopt(l, SOL_SOCKET, SO_RCVTIMEO, &tv, sizeof(tv)) == 0);
 	t = now_ns();
-	say_result("accepting", accept(l, NULL, NULL));
+	say_result("accepting", accept(l, nullptr, nullptr));
 	must(took_ms(t, 30, 60000));
 	must(close(s[0]) == 0 && close(s[1]) == 0 && close(l) == 0);
 }

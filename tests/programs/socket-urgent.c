@@ -21,7 +21,7 @@ static void round_(void)
 
 	must(l >= 0 && c >= 0 && bind(l, (struct sockaddr *)&sa, n) == 0 && listen(l, 1) == 0);
 	must(getsockname(l, (struct sockaddr *)&sa, &n) == 0 && connect(c, (struct sockaddr *)&sa, n) == 0);
-	s = accept(l, NULL, NULL);
+	s = accept(l, nullptr, nullptr);
 	must(s >= 0 && send(c, "before", 6, 0) == 6 && send(c, "!", 1, MSG_OOB) == 1 && send(c, "after", 5, 0) == 5);
 	p.fd = s;
 	must(poll(&p, 1, 60000) == 1 && (p.revents & POLLPRI));

@@ -19,7 +19,7 @@ static void child(int master, int slave, int ready)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGWINCH);
-	must(sigprocmask(SIG_BLOCK, &set, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
 	must(setsid() > 0 && ioctl(slave, TIOCSCTTY, 0) == 0 && tcgetpgrp(slave) == getpid());
 	must(write(ready, "r", 1) == 1 && sigwaitinfo(&set, &si) == SIGWINCH && ioctl(slave, TIOCGWINSZ, &w) == 0);
 	must(close(master) == 0);

@@ -28,12 +28,12 @@ static void round_(void)
 	int status;
 
 	for (intptr_t i = 0; i < 6; i++) {
-		must(pthread_create(&t, NULL, counts, (void *)(i % 2)) == 0 && pthread_join(t, &result) == 0);
+		must(pthread_create(&t, nullptr, counts, (void *)(i % 2)) == 0 && pthread_join(t, &result) == 0);
 		sum += (long)result;
 	}
 	say("sum %ld", sum);
 	if (promise_fork() == 0) {
-		must(pthread_create(&t, NULL, counts, NULL) == 0);
+		must(pthread_create(&t, nullptr, counts, nullptr) == 0);
 		_exit(7); /* with the other, wherever that is */
 	}
 	must(wait(&status) > 0);

@@ -21,7 +21,7 @@ static void *spin(void *arg)
 
 static void *exec_here(void *arg)
 {
-	(void)execl("/bin/sh", "sh", "-c", "exit 9", (char *)NULL);
+	(void)execl("/bin/sh", "sh", "-c", "exit 9", (char *)nullptr);
 	return arg;
 }
 
@@ -38,8 +38,8 @@ static void *fork_here(void *arg)
 	if (child == 0) {
 		pthread_t t;
 
-		(void)pthread_create(&t, NULL, exec_here, NULL);
-		(void)pthread_join(t, NULL);
+		(void)pthread_create(&t, nullptr, exec_here, nullptr);
+		(void)pthread_join(t, nullptr);
 		_exit(1);
 	}
 	must(child > 0 && waitpid(child, &status, 0) == child);
@@ -53,11 +53,11 @@ static void round_(void)
 	pthread_t t, u;
 
 	stop = false;
-	must(pthread_create(&u, NULL, spin, NULL) == 0);
-	must(pthread_create(&t, NULL, fork_here, NULL) == 0);
-	must(pthread_join(t, NULL) == 0);
+	must(pthread_create(&u, nullptr, spin, nullptr) == 0);
+	must(pthread_create(&t, nullptr, fork_here, nullptr) == 0);
+	must(pthread_join(t, nullptr) == 0);
 	stop = true;
-	must(pthread_join(u, NULL) == 0);
+	must(pthread_join(u, nullptr) == 0);
 }
 
 int main(void)

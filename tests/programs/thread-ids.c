@@ -32,7 +32,7 @@ static void *look(void *arg)
 		burn_ms(2);
 		(void)pthread_barrier_wait(&gate);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -40,11 +40,11 @@ static void round_(void)
 	pthread_t t[THREADS];
 
 	good = 0;
-	must(pthread_barrier_init(&gate, NULL, THREADS) == 0);
+	must(pthread_barrier_init(&gate, nullptr, THREADS) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, look, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, look, nullptr) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	must(pthread_barrier_destroy(&gate) == 0);
 	say("main is main: %s, good looks: %d", gettid() == getpid() ? "yes" : "no", (int)good);
 }

@@ -50,8 +50,8 @@ static void *mapper(void *arg)
 	for (int i = 0; i < TURNS; i++) {
 		size_t from = xorshift(&s) % PAGES, n = xorshift(&s) % (PAGES - from) + 1;
 		/* Some cover a range that they have reserved, as the dynamic linker does. */
-		unsigned char *p = which & 1 ? mmap(NULL, n * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
-					     : NULL;
+		unsigned char *p = which & 1 ? mmap(nullptr, n * PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
+					     : nullptr;
 
 		p = mmap(p, n * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | (p ? MAP_FIXED : 0), files[which],
 			 (off_t)(from * PAGE));
@@ -63,7 +63,7 @@ static void *mapper(void *arg)
 			must(munmap(p, PAGE) == 0);
 		must(munmap(p + (n > 1 ? PAGE : 0), (n > 1 ? n - 1 : 1) * PAGE) == 0);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void *taker(void *arg)
@@ -73,14 +73,15 @@ static void *taker(void *arg)
 		unsigned char *p[8];
 
 		for (size_t i = 0; i < 8; i++) {
-			p[i] = mmap(NULL, (i + 1) * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+			p[i] = mmap(nullptr, (i + 1) * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,
+				    0);
 			must(p[i] != MAP_FAILED && p[i][i * PAGE] == 0);
 			p[i][i * PAGE] = (unsigned char)i;
 		}
 		for (size_t i = 0; i < 8; i++)
 			must(p[i][i * PAGE] == i && munmap(p[i], (i + 1) * PAGE) == 0);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void *looker(void *arg)
@@ -93,7 +94,7 @@ static void *looker(void *arg)
 			must(w == word(0, i) || w == word(1, i));
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -103,19 +104,20 @@ static void round_(void)
 	for (unsigned i = 0; i < FILES; i++)
 		files[i] = make_file(i);
 	over = false;
-	stage = mmap(NULL, PAGES * PAGE, PROT_READ, MAP_PRIVATE, files[0], 0);
+	stage = mmap(nullptr, PAGES * PAGE, PROT_READ, MAP_PRIVATE, files[0], 0);
 	must(stage != MAP_FAILED);
-	must(pthread_create(&others[0], NULL, taker, NULL) == 0 && pthread_create(&others[1], NULL, looker, NULL) == 0);
+	must(pthread_create(&others[0], nullptr, taker, nullptr) == 0 &&
+	     pthread_create(&others[1], nullptr, looker, nullptr) == 0);
 	for (uintptr_t i = 0; i < FILES; i++)
-		must(pthread_create(&mappers[i], NULL, mapper, (void *)i) == 0);
+		must(pthread_create(&mappers[i], nullptr, mapper, (void *)i) == 0);
 	for (int i = 0; i < 2 * TURNS; i++) {
 		must(mmap(stage, PAGES * PAGE, PROT_READ, MAP_PRIVATE | MAP_FIXED, files[(i + 1) % 2], 0) == stage);
 		must(*(uint64_t *)(void *)(stage + (PAGES - 1) * PAGE) == word((unsigned)(i + 1) % 2, PAGES - 1));
 	}
 	for (unsigned i = 0; i < FILES; i++)
-		must(pthread_join(mappers[i], NULL) == 0);
+		must(pthread_join(mappers[i], nullptr) == 0);
 	over = true;
-	must(pthread_join(others[0], NULL) == 0 && pthread_join(others[1], NULL) == 0);
+	must(pthread_join(others[0], nullptr) == 0 && pthread_join(others[1], nullptr) == 0);
 	for (unsigned i = 0; i < FILES; i++)
 		must(close(files[i]) == 0);
 	must(munmap(stage, PAGES * PAGE) == 0);

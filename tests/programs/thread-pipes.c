@@ -24,7 +24,7 @@ static void *stage(void *arg)
 		v = hash(v, &me, sizeof(me));
 		must(write(pipes[me + 1][1], &v, sizeof(v)) == sizeof(v));
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -35,7 +35,7 @@ static void round_(void)
 	for (int i = 0; i <= STAGES; i++)
 		must(pipe(pipes[i]) == 0);
 	for (uintptr_t i = 0; i < STAGES; i++)
-		must(pthread_create(&t[i], NULL, stage, (void *)i) == 0);
+		must(pthread_create(&t[i], nullptr, stage, (void *)i) == 0);
 	for (uint64_t i = 0; i < ITEMS; i++) {
 		uint64_t v = i;
 
@@ -48,7 +48,7 @@ static void round_(void)
 		}
 	}
 	for (int i = 0; i < STAGES; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	for (int i = 0; i <= STAGES; i++)
 		must(close(pipes[i][0]) == 0 && close(pipes[i][1]) == 0);
 	say("%016llx", (unsigned long long)sum);

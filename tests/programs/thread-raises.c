@@ -28,8 +28,8 @@ static void *raise_some(void *arg)
 	for (int i = 0; i < EACH; i++) {
 		handled = 0;
 		must(raise(SIGUSR1) == 0 && handled == 1);
-		must(pthread_sigmask(SIG_BLOCK, &set, NULL) == 0 && raise(SIGUSR1) == 0 && handled == 1);
-		must(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0 && handled == 2);
+		must(pthread_sigmask(SIG_BLOCK, &set, nullptr) == 0 && raise(SIGUSR1) == 0 && handled == 1);
+		must(pthread_sigmask(SIG_UNBLOCK, &set, nullptr) == 0 && handled == 2);
 	}
 	return arg;
 }
@@ -40,10 +40,10 @@ static void round_(void)
 
 	must(signal(SIGUSR1, on_signal) != SIG_ERR);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, raise_some, NULL) == 0);
-	(void)raise_some(NULL);
+		must(pthread_create(&t[i], nullptr, raise_some, nullptr) == 0);
+	(void)raise_some(nullptr);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("handled %d", (int)handled);
 }
 

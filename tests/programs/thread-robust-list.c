@@ -11,7 +11,7 @@
 static void round_(void)
 {
 	static char area[64] __attribute__((aligned(32)));
-	void *head = NULL, *again = NULL;
+	void *head = nullptr, *again = nullptr;
 	size_t n = 0;
 
 	must(syscall(SYS_get_robust_list, 0, &head, &n) == 0 && head);

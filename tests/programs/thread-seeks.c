@@ -44,14 +44,14 @@ static void read_beside(void *(*other)(void *), size_t bytes)
 	pthread_t seeker;
 
 	done = false;
-	must((fd = open("counted", O_RDONLY)) >= 0 && pthread_create(&seeker, NULL, other, NULL) == 0);
+	must((fd = open("counted", O_RDONLY)) >= 0 && pthread_create(&seeker, nullptr, other, nullptr) == 0);
 	for (int i = 0; i < READS; i++) {
 		ssize_t n = read(fd, piece, bytes) / (ssize_t)sizeof(*piece);
 
 		torn += n > 0 && piece[n - 1] != piece[0] + (uint32_t)n - 1;
 	}
 	done = true;
-	must(pthread_join(seeker, NULL) == 0 && close(fd) == 0);
+	must(pthread_join(seeker, nullptr) == 0 && close(fd) == 0);
 	say("%u reads are torn", torn);
 }
 

@@ -38,11 +38,11 @@ static void *receive(void *arg)
 
 	receiver = pthread_self();
 	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGUSR1) == 0);
-	must(pthread_sigmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(pthread_sigmask(SIG_UNBLOCK, &set, nullptr) == 0);
 	must(sem_post(&ready) == 0);
 	for (int i = 0; i < 4; i++)
 		wait_for(arg);
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -57,15 +57,15 @@ static void round_(void)
 	must(sigaction(SIGUSR1, &a, &old) == 0);
 	must(sigemptyset(&set) == 0 && sigaddset(&set, SIGUSR1) == 0);
 	must(pthread_sigmask(SIG_BLOCK, &set, &before) == 0);
-	must(pthread_create(&t, NULL, receive, &go) == 0);
+	must(pthread_create(&t, nullptr, receive, &go) == 0);
 	wait_for(&ready);
 	for (int i = 0; i < 4; i++) {
 		must(i % 2 ? kill(getpid(), SIGUSR1) == 0 : pthread_kill(t, SIGUSR1) == 0);
 		wait_for(&done);
 		must(sem_post(&go) == 0);
 	}
-	must(pthread_join(t, NULL) == 0);
-	must(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0 && sigaction(SIGUSR1, &old, NULL) == 0);
+	must(pthread_join(t, nullptr) == 0);
+	must(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0 && sigaction(SIGUSR1, &old, nullptr) == 0);
 	say("right %d wrong %d", (int)right, (int)wrong);
 }
 

@@ -27,7 +27,7 @@ static int code_of(pid_t pid)
 /* Its child opens two FIFOs before it executes the shell, and each open waits for the other end. */
 static pid_t spawn_behind(const char *first, const char *second, int flags)
 {
-	char *argv[] = {"sh", "-c", "exit 7", NULL};
+	char *argv[] = {"sh", "-c", "exit 7", nullptr};
 	posix_spawn_file_actions_t actions;
 	pid_t pid;
 
@@ -35,7 +35,7 @@ static pid_t spawn_behind(const char *first, const char *second, int flags)
 	if (first)
 		must(posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, first, flags, 0) == 0);
 	must(posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, second, flags, 0) == 0);
-	must(posix_spawn(&pid, "/bin/sh", &actions, NULL, argv, environ) == 0);
+	must(posix_spawn(&pid, "/bin/sh", &actions, nullptr, argv, environ) == 0);
 	must(posix_spawn_file_actions_destroy(&actions) == 0);
 	return pid;
 }
@@ -51,7 +51,7 @@ static void *spawn_waiter(void *arg)
 	struct waiter *w = arg;
 
 	w->code = code_of(spawn_behind(w->begun, w->go, O_RDONLY));
-	return NULL;
+	return nullptr;
 }
 
 static void start_waiter(struct waiter *w, int i)
@@ -59,7 +59,7 @@ static void start_waiter(struct waiter *w, int i)
 	(void)snprintf(w->begun, sizeof(w->begun), "begun%d", i);
 	(void)snprintf(w->go, sizeof(w->go), "go%d", i);
 	must(mkfifo(w->begun, 0600) == 0 && mkfifo(w->go, 0600) == 0);
-	must(pthread_create(&w->thread, NULL, spawn_waiter, w) == 0);
+	must(pthread_create(&w->thread, nullptr, spawn_waiter, w) == 0);
 	must(close(open(w->begun, O_WRONLY)) == 0);
 }
 
@@ -72,7 +72,7 @@ static int fork_to_release(const struct waiter *w, char byte)
 
 	must(fd >= 0 && write(fd, &byte, 1) == 1 && unlink("page") == 0);
 	fd = read_only(fd);
-	page = mmap(NULL, 1, PROT_READ, MAP_PRIVATE, fd, 0);
+	page = mmap(nullptr, 1, PROT_READ, MAP_PRIVATE, fd, 0);
 	must(page != MAP_FAILED && close(fd) == 0);
 	pid = promise_fork();
 	if (pid == 0)
@@ -90,10 +90,10 @@ static void round_(void)
 	for (int i = 0; i < WAITERS; i++)
 		start_waiter(&v[i], i);
 	say("a forked child ended with %d", fork_to_release(&v[1], 5));
-	say("a spawned one ended with %d", code_of(spawn_behind(NULL, v[0].go, O_WRONLY)));
+	say("a spawned one ended with %d", code_of(spawn_behind(nullptr, v[0].go, O_WRONLY)));
 	say("the last forked one ended with %d", fork_to_release(&v[2], 6));
 	for (struct waiter *w = v; w < v + WAITERS; w++) {
-		must(pthread_join(w->thread, NULL) == 0 && unlink(w->begun) == 0 && unlink(w->go) == 0);
+		must(pthread_join(w->thread, nullptr) == 0 && unlink(w->begun) == 0 && unlink(w->go) == 0);
 		say("a child that waited ended with %d", w->code);
 	}
 }

@@ -26,7 +26,7 @@ static void *small(void *arg)
 	unsigned char buffer[128 << 10] = {0};
 
 	*(uint64_t *)arg = use(buffer, sizeof(buffer));
-	return NULL;
+	return nullptr;
 }
 
 static void *large(void *arg)
@@ -34,7 +34,7 @@ static void *large(void *arg)
 	unsigned char buffer[2 << 20] = {0};
 
 	*(uint64_t *)arg = use(buffer, sizeof(buffer));
-	return NULL;
+	return nullptr;
 }
 
 static void round_(void)
@@ -46,9 +46,9 @@ static void round_(void)
 	must(heap);
 	memset(heap, 1, HEAP);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_create(&t[i], NULL, i ? small : large, &sums[i]) == 0);
+		must(pthread_create(&t[i], nullptr, i ? small : large, &sums[i]) == 0);
 	for (int i = 0; i < THREADS; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("stacks %016llx, heap %016llx", (unsigned long long)hash(0, sums, sizeof(sums)),
 	    (unsigned long long)hash(0, heap, HEAP));
 	free(heap);

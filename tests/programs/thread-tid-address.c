@@ -16,7 +16,7 @@ static volatile int word;
 static void *waits(void *arg)
 {
 	while (word)
-		(void)syscall(SYS_futex, &word, FUTEX_WAIT, 1, NULL, NULL, 0);
+		(void)syscall(SYS_futex, &word, FUTEX_WAIT, 1, nullptr, nullptr, 0);
 	_exit(7);
 }
 
@@ -28,7 +28,7 @@ static void round_(void)
 	if (promise_fork() == 0) {
 		word = 1;
 		must(syscall(SYS_set_tid_address, &word) == syscall(SYS_gettid));
-		must(pthread_create(&t, NULL, waits, NULL) == 0);
+		must(pthread_create(&t, nullptr, waits, nullptr) == 0);
 		(void)syscall(SYS_exit, 0); /* this thread alone */
 	}
 	must(wait(&status) > 0);

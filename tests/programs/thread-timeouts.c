@@ -45,9 +45,9 @@ static void round_(void)
 	pthread_t t[2];
 
 	for (int i = 0; i < 2; i++)
-		must(pthread_create(&t[i], NULL, limited, NULL) == 0);
+		must(pthread_create(&t[i], nullptr, limited, nullptr) == 0);
 	for (int i = 0; i < 2; i++)
-		must(pthread_join(t[i], NULL) == 0);
+		must(pthread_join(t[i], nullptr) == 0);
 	say("all timed out");
 }
 

@@ -30,7 +30,7 @@ static void round_(void)
 		uint64_t sum = 0;
 
 		for (uintptr_t i = 0; i < THREADS; i++)
-			must(pthread_create(&t[i], NULL, work, (void *)(i + (uintptr_t)turn * THREADS)) == 0);
+			must(pthread_create(&t[i], nullptr, work, (void *)(i + (uintptr_t)turn * THREADS)) == 0);
 		for (int i = 0; i < THREADS; i++) {
 			void *result;
 

@@ -36,8 +36,8 @@ static void round_(void)
 	char c[8];
 	int p[2];
 
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && pipe(p) == 0);
-	must(setitimer(ITIMER_REAL, &every, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && pipe(p) == 0);
+	must(setitimer(ITIMER_REAL, &every, nullptr) == 0);
 	for (int i = 0; i < 400; i++) {
 		ssize_t n;
 
@@ -50,7 +50,7 @@ static void round_(void)
 		n = read(p[0], c, sizeof(c));
 		must(n == 6 && memcmp(c, "abcdef", 6) == 0);
 	}
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	must(close(p[0]) == 0 && close(p[1]) == 0);
 	say("all calls have their own results");
 }

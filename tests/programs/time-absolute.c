@@ -22,7 +22,7 @@ static void round_(void)
 	const clockid_t ids[] = {CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_BOOTTIME};
 	struct sigaction sa = {.sa_handler = on_alarm};
 
-	must(sigaction(SIGALRM, &sa, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0);
 	for (int i = 0; i < 6; i++) {
 		struct timespec until, now;
 
@@ -32,14 +32,14 @@ static void round_(void)
 			until.tv_sec++;
 			until.tv_nsec -= 1000000000;
 		}
-		must(setitimer(ITIMER_REAL, i % 2 ? &it : &off, NULL) == 0);
-		while (clock_nanosleep(ids[i / 2], TIMER_ABSTIME, &until, NULL) == EINTR)
+		must(setitimer(ITIMER_REAL, i % 2 ? &it : &off, nullptr) == 0);
+		while (clock_nanosleep(ids[i / 2], TIMER_ABSTIME, &until, nullptr) == EINTR)
 			;
 		must(clock_gettime(ids[i / 2], &now) == 0);
 		must(now.tv_sec > until.tv_sec || (now.tv_sec == until.tv_sec && now.tv_nsec >= until.tv_nsec));
 		say("not before its time");
 	}
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 }
 
 int main(void)

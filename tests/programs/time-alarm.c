@@ -33,7 +33,7 @@ static void round_(void)
 	left = alarm(0);
 	say("left of 500: %d", left > 490 && left <= 501);
 	it = (struct itimerval){.it_value = {.tv_usec = 9000}, .it_interval = {.tv_usec = 9000}};
-	must(setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	say_result("pause", pause());
 	must(alarm(0) <= 1 && heard >= 1 && getitimer(ITIMER_REAL, &now) == 0);
 	say("off %ld", (long)now.it_value.tv_sec + (long)now.it_value.tv_usec);

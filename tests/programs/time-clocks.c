@@ -35,10 +35,10 @@ static void round_(void)
 	u = ns(CLOCK_BOOTTIME);
 	must(u + 1000000 >= t);
 	t = ns(CLOCK_REALTIME_COARSE);
-	must(syscall(SYS_gettimeofday, &tv, NULL) == 0);
+	must(syscall(SYS_gettimeofday, &tv, nullptr) == 0);
 	must((uint64_t)tv.tv_sec * 1000000000 + (uint64_t)tv.tv_usec * 1000 + 1000 > t);
 #ifdef SYS_time
-	must((uint64_t)syscall(SYS_time, NULL) + 1 >= t / 1000000000);
+	must((uint64_t)syscall(SYS_time, nullptr) + 1 >= t / 1000000000);
 #endif
 	say("all advance");
 	say_result("no clock", clock_getres(77, &res));

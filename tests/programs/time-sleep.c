@@ -27,7 +27,7 @@ static void round_(void)
 	int interrupted = 0;
 
 	ticks = 0;
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &it, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &it, nullptr) == 0);
 	while (nanosleep(&left, &left) < 0) {
 		must(errno == EINTR);
 		interrupted++;
@@ -37,10 +37,10 @@ static void round_(void)
 	t = now_ns();
 	while (clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) == EINTR)
 		;
-	must(took_ms(t, 40, 60000) && setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(took_ms(t, 40, 60000) && setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	say("whole, interrupted no more often than it ticked: %d", ticks >= interrupted);
-	say_result("no time", nanosleep(&bad, NULL));
-	say("no clock %d", clock_nanosleep(77, 0, &left, NULL) == EINVAL);
+	say_result("no time", nanosleep(&bad, nullptr));
+	say("no clock %d", clock_nanosleep(77, 0, &left, nullptr) == EINVAL);
 }
 
 int main(void)

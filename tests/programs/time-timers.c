@@ -38,8 +38,8 @@ static void round_(void)
 
 	heard = code = 0;
 	was.it_interval.tv_nsec = 0;
-	must(sigaction(SIGRTMIN, &sa, NULL) == 0 && timer_create(CLOCK_MONOTONIC, &ev, &id) == 0);
-	must(timer_settime(id, 0, &it, NULL) == 0);
+	must(sigaction(SIGRTMIN, &sa, nullptr) == 0 && timer_create(CLOCK_MONOTONIC, &ev, &id) == 0);
+	must(timer_settime(id, 0, &it, nullptr) == 0);
 	while (heard < 8)
 		burn_ms(1);
 	must(took_ms(t, 40, 60000));
@@ -48,7 +48,7 @@ static void round_(void)
 	must(timer_delete(id) == 0);
 	must(timer_create(CLOCK_REALTIME, &quiet, &silent) == 0);
 	it = (struct itimerspec){.it_value = {.tv_sec = 1}};
-	must(timer_settime(silent, TIMER_ABSTIME, &it, NULL) == 0 && timer_gettime(silent, &now) == 0);
+	must(timer_settime(silent, TIMER_ABSTIME, &it, nullptr) == 0 && timer_gettime(silent, &now) == 0);
 	say("long over %ld, overrun %d", (long)now.it_value.tv_sec, timer_getoverrun(silent));
 	must(timer_delete(silent) == 0);
 	say_result("no clock", timer_create(77, &quiet, &silent));

@@ -25,7 +25,7 @@ static void on_timer(int sig, siginfo_t *si, void *context)
 	value = si->si_value.sival_int;
 	expiries += 1 + timer_getoverrun(timer);
 	if (expiries >= 10)
-		must(timer_settime(timer, 0, &off, NULL) == 0);
+		must(timer_settime(timer, 0, &off, nullptr) == 0);
 }
 
 static volatile sig_atomic_t alarms;
@@ -46,8 +46,8 @@ static void round_(void)
 	int n;
 
 	expiries = value = alarms = 0;
-	must(sigaction(SIGRTMIN + 1, &sa, NULL) == 0 && timer_create(CLOCK_MONOTONIC, &ev, &timer) == 0);
-	must(timer_settime(timer, 0, &it, NULL) == 0);
+	must(sigaction(SIGRTMIN + 1, &sa, nullptr) == 0 && timer_create(CLOCK_MONOTONIC, &ev, &timer) == 0);
+	must(timer_settime(timer, 0, &it, nullptr) == 0);
 	while (expiries < 10)
 		burn_ms(2);
 	n = expiries;
@@ -56,11 +56,11 @@ static void round_(void)
 	must(timer_delete(timer) == 0);
 	say("timer value %d, in time", value);
 	sa = (struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_RESTART};
-	must(sigaction(SIGALRM, &sa, NULL) == 0 && setitimer(ITIMER_REAL, &every, NULL) == 0);
+	must(sigaction(SIGALRM, &sa, nullptr) == 0 && setitimer(ITIMER_REAL, &every, nullptr) == 0);
 	while (alarms < 8)
 		burn_ms(2);
 	must(getitimer(ITIMER_REAL, &now) == 0 && now.it_interval.tv_usec == 10000);
-	must(setitimer(ITIMER_REAL, &off, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &off, nullptr) == 0);
 	say("alarms came");
 }
 

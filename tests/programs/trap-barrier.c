@@ -33,8 +33,8 @@ static void round_(void)
 	struct sigaction sa = {.sa_sigaction = on_write, .sa_flags = SA_SIGINFO};
 	unsigned once = 0;
 
-	heap = mmap(NULL, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	must(heap != MAP_FAILED && sigaction(SIGSEGV, &sa, NULL) == 0);
+	heap = mmap(nullptr, pages * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	must(heap != MAP_FAILED && sigaction(SIGSEGV, &sa, nullptr) == 0);
 	must(mprotect(heap, pages * PAGE, PROT_READ) == 0);
 	for (size_t i = 0; i < pages; i++)
 		faults[i] = 0;
@@ -49,7 +49,7 @@ static void round_(void)
 int main(int argc, char **argv)
 {
 	if (argc > 1)
-		pages = strtoul(argv[1], NULL, 10);
+		pages = strtoul(argv[1], nullptr, 10);
 	must(pages <= PAGES_MAX);
 	return promise_run(round_);
 }

@@ -43,6 +43,6 @@ int main(void)
 {
 	const struct sigaction sa = {.sa_sigaction = on_trap, .sa_flags = SA_SIGINFO};
 
-	must(sigaction(SIGTRAP, &sa, NULL) == 0 && sigaction(SIGSEGV, &sa, NULL) == 0);
+	must(sigaction(SIGTRAP, &sa, nullptr) == 0 && sigaction(SIGSEGV, &sa, nullptr) == 0);
 	return promise_run(round_);
 }

@@ -35,7 +35,7 @@ static void tell(int sig, const siginfo_t *si, const greg_t *r)
 {
 	long offset = (char *)si->si_addr - (char *)address;
 	bool page_fault = r[REG_TRAPNO] == 14;
-	char place = si->si_addr == NULL                            ? '0'
+	char place = si->si_addr == nullptr                         ? '0'
 		     : offset == 0                                  ? '='
 		     : (greg_t)(uintptr_t)si->si_addr == r[REG_RIP] ? 'i'
 								    : '?';
@@ -192,25 +192,25 @@ static void x87_divides(void)
 
 static void other_faults(void)
 {
-	try("divide", NULL, divides);
-	try("ud2", NULL, undefined);
-	try("undefined", NULL, undefined_too);
-	try("halt", NULL, halts);
-	try("port", NULL, asks_port);
-	try("int3", NULL, traps);
-	try("int 3", NULL, traps_long);
-	try("int 0x41", NULL, interrupts);
-	try("int 4", NULL, overflows);
-	try("misaligned", NULL, misaligned);
-	try("vector divide", NULL, vector_divides);
-	try("x87 divide", NULL, x87_divides);
+	try("divide", nullptr, divides);
+	try("ud2", nullptr, undefined);
+	try("undefined", nullptr, undefined_too);
+	try("halt", nullptr, halts);
+	try("port", nullptr, asks_port);
+	try("int3", nullptr, traps);
+	try("int 3", nullptr, traps_long);
+	try("int 0x41", nullptr, interrupts);
+	try("int 4", nullptr, overflows);
+	try("misaligned", nullptr, misaligned);
+	try("vector divide", nullptr, vector_divides);
+	try("x87 divide", nullptr, x87_divides);
 }
 
 static void lay_out(const char *file)
 {
 	int fd = open(file, O_RDWR | O_CREAT | O_TRUNC, 0600);
 
-	pages = mmap(NULL, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	pages = mmap(nullptr, PAGES * PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	must(fd >= 0 && pages != MAP_FAILED);
 	/* Pages that are written are there wherever it goes; whether another one is, the error code tells. */
 	pages[READ_ONLY * PAGE] = pages[FILLED * PAGE] = pages[HIDDEN * PAGE] = 1;
@@ -229,9 +229,9 @@ static void round_(void)
 	stack_t ss = {.ss_sp = stack, .ss_size = sizeof(stack)};
 
 	lay_out("short");
-	must(sigaltstack(&ss, NULL) == 0);
+	must(sigaltstack(&ss, nullptr) == 0);
 	for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
-		must(sigaction(signals[i], &sa, NULL) == 0);
+		must(sigaction(signals[i], &sa, nullptr) == 0);
 	memory_faults();
 	other_faults();
 	must(munmap(pages, PAGES * PAGE) == 0);

@@ -41,7 +41,7 @@ static void set(int sig, int flags)
 {
 	struct sigaction sa = {.sa_sigaction = on_fault, .sa_flags = SA_SIGINFO | flags};
 
-	must(sigaction(sig, &sa, NULL) == 0);
+	must(sigaction(sig, &sa, nullptr) == 0);
 }
 
 static void dies(const char *what, int flags)

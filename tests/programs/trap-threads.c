@@ -53,7 +53,7 @@ static void *thread(void *arg)
 	sums[mine][0] = writes;
 	sums[mine][1] = traps;
 	sums[mine][2] = wrong;
-	return NULL;
+	return nullptr;
 }
 
 static long tick_us = 500; /* on a busy machine that is a flood, which brings the process home */
@@ -66,18 +66,18 @@ static void round_(void)
 	sigset_t alarms;
 
 	must(sigemptyset(&alarms) == 0 && sigaddset(&alarms, SIGALRM) == 0);
-	must(sigaction(SIGSEGV, &sa, NULL) == 0 && sigaction(SIGTRAP, &sa, NULL) == 0 &&
-	     sigaction(SIGALRM, &sa, NULL) == 0);
+	must(sigaction(SIGSEGV, &sa, nullptr) == 0 && sigaction(SIGTRAP, &sa, nullptr) == 0 &&
+	     sigaction(SIGALRM, &sa, nullptr) == 0);
 	for (int i = 0; i < THREADS; i++) {
-		page[i] = mmap(NULL, PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-		must(page[i] != MAP_FAILED && pthread_create(&t[i], NULL, thread, (void *)(intptr_t)i) == 0);
+		page[i] = mmap(nullptr, PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		must(page[i] != MAP_FAILED && pthread_create(&t[i], nullptr, thread, (void *)(intptr_t)i) == 0);
 	}
-	must(pthread_sigmask(SIG_BLOCK, &alarms, NULL) == 0 && setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(pthread_sigmask(SIG_BLOCK, &alarms, nullptr) == 0 && setitimer(ITIMER_REAL, &often, nullptr) == 0);
 	for (int i = 0; i < THREADS; i++) {
-		must(pthread_join(t[i], NULL) == 0 && munmap(page[i], PAGE) == 0);
+		must(pthread_join(t[i], nullptr) == 0 && munmap(page[i], PAGE) == 0);
 		say("%d: %d faults, %d traps, %d wrong", i, sums[i][0], sums[i][1], sums[i][2]);
 	}
-	must(setitimer(ITIMER_REAL, &never, NULL) == 0 && pthread_sigmask(SIG_UNBLOCK, &alarms, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &never, nullptr) == 0 && pthread_sigmask(SIG_UNBLOCK, &alarms, nullptr) == 0);
 }
 
 int main(int argc, char **argv)

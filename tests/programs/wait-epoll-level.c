@@ -29,7 +29,7 @@ static void round_(void)
 	must(close(p[1]) == 0);
 	say_result("hung up", epoll_wait(ep, out, 3, 60000));
 	say("%x", out[0].events);
-	must(epoll_ctl(ep, EPOLL_CTL_DEL, p[0], NULL) == 0);
+	must(epoll_ctl(ep, EPOLL_CTL_DEL, p[0], nullptr) == 0);
 	say_result("removed", epoll_wait(ep, out, 3, 0));
 	say_result("not there", epoll_ctl(ep, EPOLL_CTL_MOD, p[0], &in));
 	say_result("a file", epoll_ctl(ep, EPOLL_CTL_ADD, ep, &in));

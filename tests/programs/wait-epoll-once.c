@@ -22,11 +22,11 @@ static void round_(void)
 	(void)sigfillset(&set);
 	must(ep >= 0 && e >= 0 && epoll_ctl(ep, EPOLL_CTL_ADD, e, &in) == 0);
 	say_result("told", epoll_pwait(ep, out, 3, 60000, &set));
-	say_result("not again", epoll_pwait(ep, out, 3, 5, NULL));
+	say_result("not again", epoll_pwait(ep, out, 3, 5, nullptr));
 	must(epoll_ctl(ep, EPOLL_CTL_MOD, e, &in) == 0);
 	say_result("armed again", syscall(SYS_epoll_pwait2, ep, out, 3, &moment, &set, 8L));
 	say("%x %d", out[0].events, out[0].data.fd);
-	say_result("not again", syscall(SYS_epoll_pwait2, ep, out, 3, &moment, NULL, 8L));
+	say_result("not again", syscall(SYS_epoll_pwait2, ep, out, 3, &moment, nullptr, 8L));
 	must(close(e) == 0 && close(ep) == 0);
 }
 

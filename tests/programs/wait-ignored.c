@@ -38,13 +38,13 @@ static void never_made_again(void)
 	must(sem >= 0 && socketpair(AF_UNIX, SOCK_STREAM, 0, s) == 0);
 	must(setsockopt(s[0], SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0);
 	must(sigemptyset(&set) == 0);
-	say_result("sigtimedwait", sigtimedwait(&set, NULL, &t));
+	say_result("sigtimedwait", sigtimedwait(&set, nullptr, &t));
 	must(sigaddset(&set, SIGUSR2) == 0);
-	say_result("for one that is ignored", sigtimedwait(&set, NULL, &t));
+	say_result("for one that is ignored", sigtimedwait(&set, nullptr, &t));
 	say_result("semtimedop", semtimedop(sem, &take, 1, &t));
 	say_result("recv", recv(s[0], &c, 1, 0));
 	say_result("read", read(s[0], &c, 1));
-	must(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
+	must(kill(pid, SIGKILL) == 0 && waitpid(pid, nullptr, 0) == pid);
 	must(semctl(sem, 0, IPC_RMID) == 0 && close(s[0]) == 0 && close(s[1]) == 0);
 }
 
@@ -59,7 +59,7 @@ static void *wait_for_byte(void *result)
 	char c;
 
 	*(int *)result = read(waits_on, &c, 1) < 0 ? errno : 0;
-	return NULL;
+	return nullptr;
 }
 
 static void heard_after_all(void)
@@ -70,12 +70,12 @@ static void heard_after_all(void)
 
 	must(signal(SIGUSR2, SIG_IGN) != SIG_ERR && pipe(p) == 0);
 	waits_on = p[0];
-	must(pthread_create(&t, NULL, wait_for_byte, &result) == 0);
+	must(pthread_create(&t, nullptr, wait_for_byte, &result) == 0);
 	must(usleep(10000) == 0);
-	must(sigaction(SIGUSR2, &sa, NULL) == 0);
+	must(sigaction(SIGUSR2, &sa, nullptr) == 0);
 	do
 		must(pthread_kill(t, SIGUSR2) == 0 && usleep(3000) == 0);
-	while (pthread_tryjoin_np(t, NULL) != 0);
+	while (pthread_tryjoin_np(t, nullptr) != 0);
 	say("a handler that is set while a thread waits: %s", strerrorname_np(result));
 	must(close(p[0]) == 0 && close(p[1]) == 0);
 }
@@ -87,13 +87,13 @@ static void round_(void)
 	int e = epoll_create1(0), p[2];
 
 	must(e >= 0 && pipe(p) == 0 && epoll_ctl(e, EPOLL_CTL_ADD, p[0], &all) == 0);
-	must(signal(SIGALRM, SIG_IGN) != SIG_ERR && setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(signal(SIGALRM, SIG_IGN) != SIG_ERR && setitimer(ITIMER_REAL, &often, nullptr) == 0);
 	for (int i = 0; i < 4; i++) {
 		uint64_t start = now_ns();
 		int r;
 
 		must(raise(SIGWINCH) == 0);
-		r = i % 2 ? epoll_pwait(e, &ready, 1, 30, NULL) : epoll_wait(e, &ready, 1, 30);
+		r = i % 2 ? epoll_pwait(e, &ready, 1, 30, nullptr) : epoll_wait(e, &ready, 1, 30);
 		say_result("nothing", r);
 		must(took_ms(start, 30, 5000));
 	}
@@ -101,7 +101,7 @@ static void round_(void)
 	say_result("something", epoll_wait(e, &ready, 1, -1));
 	never_made_again();
 	heard_after_all();
-	must(setitimer(ITIMER_REAL, &never, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &never, nullptr) == 0);
 	must(close(e) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
 }
 

@@ -27,21 +27,21 @@ static void round_(void)
 	struct pollfd pfd = {.events = POLLIN};
 
 	heard = 0;
-	must(pipe(p) == 0 && sigaction(SIGUSR1, &sa, NULL) == 0);
+	must(pipe(p) == 0 && sigaction(SIGUSR1, &sa, nullptr) == 0);
 	pfd.fd = p[0];
 	(void)sigemptyset(&open_);
 	(void)sigemptyset(&block);
 	(void)sigaddset(&block, SIGUSR1);
-	must(sigprocmask(SIG_BLOCK, &block, NULL) == 0 && raise(SIGUSR1) == 0);
-	say_result("blocked", ppoll(&pfd, 1, &none, NULL));
+	must(sigprocmask(SIG_BLOCK, &block, nullptr) == 0 && raise(SIGUSR1) == 0);
+	say_result("blocked", ppoll(&pfd, 1, &none, nullptr));
 	say("heard %d", heard);
 	say_result("let in", ppoll(&pfd, 1, &minute, &open_));
 	say("heard %d", heard);
-	must(sigprocmask(SIG_BLOCK, NULL, &now) == 0);
+	must(sigprocmask(SIG_BLOCK, nullptr, &now) == 0);
 	say("blocked again %d", sigismember(&now, SIGUSR1));
 	must(write(p[1], "x", 1) == 1);
-	say_result("ready", ppoll(&pfd, 1, NULL, &open_));
-	must(sigprocmask(SIG_UNBLOCK, &block, NULL) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
+	say_result("ready", ppoll(&pfd, 1, nullptr, &open_));
+	must(sigprocmask(SIG_UNBLOCK, &block, nullptr) == 0 && close(p[0]) == 0 && close(p[1]) == 0);
 }
 
 int main(void)

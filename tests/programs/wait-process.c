@@ -23,12 +23,12 @@ static void round_(void)
 	p.fd = (int)syscall(SYS_pidfd_open, pid, 0);
 	must(p.fd >= 0);
 	say_result("lives", poll(&p, 1, 0));
-	say_result("is there", syscall(SYS_pidfd_send_signal, p.fd, 0, NULL, 0));
-	must(syscall(SYS_pidfd_send_signal, p.fd, SIGTERM, NULL, 0) == 0);
+	say_result("is there", syscall(SYS_pidfd_send_signal, p.fd, 0, nullptr, 0));
+	must(syscall(SYS_pidfd_send_signal, p.fd, SIGTERM, nullptr, 0) == 0);
 	say_result("has ended", poll(&p, 1, 60000));
 	must(waitid(P_PIDFD, (id_t)p.fd, &si, WEXITED) == 0);
 	say("%d: code %d status %d", si.si_pid == pid, si.si_code, si.si_status);
-	say_result("gone", syscall(SYS_pidfd_send_signal, p.fd, 0, NULL, 0));
+	say_result("gone", syscall(SYS_pidfd_send_signal, p.fd, 0, nullptr, 0));
 	say_result("waited for already", waitid(P_PIDFD, (id_t)p.fd, &si, WEXITED));
 	say_result("no such process", syscall(SYS_pidfd_open, 0x3fffff, 0));
 	must(close(p.fd) == 0);

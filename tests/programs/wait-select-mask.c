@@ -24,19 +24,19 @@ static void round_(void)
 	fd_set r;
 
 	heard = 0;
-	must(sigaction(SIGUSR2, &sa, NULL) == 0);
+	must(sigaction(SIGUSR2, &sa, nullptr) == 0);
 	(void)sigemptyset(&open_);
 	(void)sigemptyset(&block);
 	(void)sigaddset(&block, SIGUSR2);
-	must(sigprocmask(SIG_BLOCK, &block, NULL) == 0 && raise(SIGUSR2) == 0);
+	must(sigprocmask(SIG_BLOCK, &block, nullptr) == 0 && raise(SIGUSR2) == 0);
 	FD_ZERO(&r);
-	say_result("blocked", pselect(0, &r, NULL, NULL, &moment, NULL));
+	say_result("blocked", pselect(0, &r, nullptr, nullptr, &moment, nullptr));
 	say("heard %d, timeout %ld", heard, moment.tv_nsec);
-	say_result("let in", pselect(0, NULL, NULL, NULL, &minute, &open_));
+	say_result("let in", pselect(0, nullptr, nullptr, nullptr, &minute, &open_));
 	say("heard %d, timeout %ld", heard, (long)minute.tv_sec);
 	must(raise(SIGUSR2) == 0);
 	say("again blocked: heard %d", heard);
-	must(sigprocmask(SIG_UNBLOCK, &block, NULL) == 0);
+	must(sigprocmask(SIG_UNBLOCK, &block, nullptr) == 0);
 	say("heard %d", heard);
 }
 

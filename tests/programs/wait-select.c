@@ -23,19 +23,19 @@ static void round_(void)
 	FD_SET(a[0], &r);
 	FD_SET(b[0], &r);
 	FD_SET(b[1], &w);
-	say_result("ready", select(n, &r, &w, NULL, &tv));
+	say_result("ready", select(n, &r, &w, nullptr, &tv));
 	say("%d %d %d", FD_ISSET(a[0], &r) != 0, FD_ISSET(b[0], &r) != 0, FD_ISSET(b[1], &w) != 0);
 	say("left of 50 s: %d", tv.tv_sec >= 40 && tv.tv_sec < 51);
 	FD_ZERO(&r);
 	FD_SET(b[0], &r);
 	t = now_ns();
-	say_result("nothing", select(n, &r, NULL, NULL, &short_));
+	say_result("nothing", select(n, &r, nullptr, nullptr, &short_));
 	must(took_ms(t, 20, 60000));
 	say("left %ld.%06ld", (long)short_.tv_sec, (long)short_.tv_usec);
 	must(close(b[0]) == 0);
 	FD_SET(b[0], &r);
-	say_result("no descriptor", select(n, &r, NULL, NULL, &tv));
-	say_result("negative", select(-1, NULL, NULL, NULL, &tv));
+	say_result("no descriptor", select(n, &r, nullptr, nullptr, &tv));
+	say_result("negative", select(-1, nullptr, nullptr, nullptr, &tv));
 	must(close(a[0]) == 0 && close(a[1]) == 0 && close(b[1]) == 0);
 }
 

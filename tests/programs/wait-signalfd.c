@@ -20,7 +20,7 @@ static void round_(void)
 	(void)sigaddset(&one, SIGUSR1);
 	both = one;
 	(void)sigaddset(&both, SIGRTMIN + 2);
-	must(sigprocmask(SIG_BLOCK, &both, NULL) == 0);
+	must(sigprocmask(SIG_BLOCK, &both, nullptr) == 0);
 	fd = signalfd(-1, &one, SFD_NONBLOCK | SFD_CLOEXEC);
 	must(fd >= 0);
 	say_result("nothing", read(fd, si, sizeof(si)));
@@ -33,7 +33,7 @@ static void round_(void)
 		say("%d: code %d value %d from me %d", (int)si[i].ssi_signo - SIGRTMIN, si[i].ssi_code, si[i].ssi_int,
 		    si[i].ssi_pid == (uint32_t)getpid());
 	say_result("too short", read(fd, si, 10));
-	must(close(fd) == 0 && sigprocmask(SIG_UNBLOCK, &both, NULL) == 0);
+	must(close(fd) == 0 && sigprocmask(SIG_UNBLOCK, &both, nullptr) == 0);
 }
 
 int main(void)

@@ -35,17 +35,17 @@ static void round_(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGUSR1);
-	must(ep >= 0 && sem >= 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
-	CHECK(poll(NULL, 0, MS));
-	CHECK(ppoll(NULL, 0, &ts, NULL));
-	CHECK(select(0, NULL, NULL, NULL, &tv));
-	CHECK(pselect(0, NULL, NULL, NULL, &ts, NULL));
+	must(ep >= 0 && sem >= 0 && sigprocmask(SIG_BLOCK, &set, nullptr) == 0);
+	CHECK(poll(nullptr, 0, MS));
+	CHECK(ppoll(nullptr, 0, &ts, nullptr));
+	CHECK(select(0, nullptr, nullptr, nullptr, &tv));
+	CHECK(pselect(0, nullptr, nullptr, nullptr, &ts, nullptr));
 	CHECK(epoll_wait(ep, &e, 1, MS));
-	CHECK(sigtimedwait(&set, NULL, &ts));
+	CHECK(sigtimedwait(&set, nullptr, &ts));
 	CHECK(nanosleep(&ts, &t2));
 	CHECK(clock_nanosleep(CLOCK_BOOTTIME, 0, &ts, &t2));
 	CHECK(semtimedop(sem, &down, 1, &ts));
-	must(semctl(sem, 0, IPC_RMID) == 0 && close(ep) == 0 && sigprocmask(SIG_UNBLOCK, &set, NULL) == 0);
+	must(semctl(sem, 0, IPC_RMID) == 0 && close(ep) == 0 && sigprocmask(SIG_UNBLOCK, &set, nullptr) == 0);
 }
 
 int main(void)

@@ -16,7 +16,7 @@ static void round_(void)
 	int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC), other = timerfd_create(CLOCK_REALTIME, TFD_NONBLOCK);
 	uint64_t n, sum = 0, t = now_ns();
 
-	must(fd >= 0 && other >= 0 && timerfd_settime(fd, 0, &it, NULL) == 0);
+	must(fd >= 0 && other >= 0 && timerfd_settime(fd, 0, &it, nullptr) == 0);
 	while (sum < 5) {
 		must(read(fd, &n, 8) == 8 && n >= 1);
 		sum += n;
@@ -28,7 +28,7 @@ static void round_(void)
 	say_result("not yet", read(other, &n, 8));
 	must(clock_gettime(CLOCK_REALTIME, &it.it_value) == 0);
 	it.it_interval = (struct timespec){0};
-	must(timerfd_settime(other, TFD_TIMER_ABSTIME, &it, NULL) == 0);
+	must(timerfd_settime(other, TFD_TIMER_ABSTIME, &it, nullptr) == 0);
 	while (read(other, &n, 8) < 0)
 		must(errno == EAGAIN);
 	say("absolute, ticks %llu", (unsigned long long)n);

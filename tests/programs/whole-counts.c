@@ -94,7 +94,7 @@ static void copy(void)
 	say("at %ld", (long)at);
 	must(lseek(to, 0, SEEK_SET) == 0);
 	at = 0;
-	say_result("copy_file_range", copy_file_range(from, &at, to, NULL, FILE_SIZE, 0));
+	say_result("copy_file_range", copy_file_range(from, &at, to, nullptr, FILE_SIZE, 0));
 	say("at %ld, position %ld", (long)at, (long)lseek(to, 0, SEEK_CUR));
 	must(close(from) == 0 && close(to) == 0 && unlink("from") == 0 && unlink("to") == 0);
 }
@@ -103,7 +103,7 @@ static void read_zeros(void)
 {
 	int fd = open("/dev/zero", O_RDONLY);
 	size_t n = 8 << 20;
-	void *p = mmap(NULL, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	void *p = mmap(nullptr, n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	must(fd >= 0 && p != MAP_FAILED);
 	say_result("read of /dev/zero", read(fd, p, n));

@@ -29,10 +29,10 @@ static void changed_meanwhile(const int p[2])
 
 	fds[0] = (struct pollfd){.fd = p[0], .events = POLLIN};
 	fds[1] = (struct pollfd){.fd = -1};
-	must(pthread_create(&thread, NULL, wait_for_first, NULL) == 0);
+	must(pthread_create(&thread, nullptr, wait_for_first, nullptr) == 0);
 	burn_ms(20);
 	fds[1].fd = p[1];
-	must(write(p[1], "x", 1) == 1 && pthread_join(thread, NULL) == 0);
+	must(write(p[1], "x", 1) == 1 && pthread_join(thread, nullptr) == 0);
 	say("it is still there %d", fds[1].fd == p[1]);
 }
 
@@ -43,7 +43,7 @@ static void more_than_a_set(const int p[2])
 
 	FD_SET(p[1], &sets[0]);
 	FD_SET(p[0], &sets[1]);
-	say_result("select", select(4 * FD_SETSIZE, &sets[1], &sets[0], NULL, NULL));
+	say_result("select", select(4 * FD_SETSIZE, &sets[1], &sets[0], nullptr, nullptr));
 	say("writable %d, readable %d", FD_ISSET(p[1], &sets[0]), FD_ISSET(p[0], &sets[1]));
 }
 

@@ -17,5 +17,5 @@ const char *cpu_counter_bad(void)
 
 	if (file_read_small(CLOCKSOURCE, name, sizeof(name)) <= 0)
 		return "the kernel does not say what clocks it has";
-	return strstr(name, "arch_sys_counter") ? NULL : "the kernel does not trust the processor's counter";
+	return strstr(name, "arch_sys_counter") ? nullptr : "the kernel does not trust the processor's counter";
 }

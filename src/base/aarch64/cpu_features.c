@@ -110,7 +110,7 @@ static void ask_about_signing(struct told *t)
 	t->sizes[SIGNS] = READ_REGISTER("id_aa64isar1_el1") & ISAR1_SIGNS;
 	t->sizes[SIGNS_3] = READ_REGISTER("s3_0_c0_c6_2") & ISAR2_SIGNS;
 	if ((t->sizes[SIGNS] & ISAR1_OWN_CIPHER) && file_read_small(MODEL, model, sizeof(model)) > 0)
-		t->sizes[SIGNER] = (uint32_t)strtoull(model, NULL, 16) & MODEL_BITS;
+		t->sizes[SIGNER] = (uint32_t)strtoull(model, nullptr, 16) & MODEL_BITS;
 }
 
 static void ask_machine(struct cpu_features *ret)
@@ -154,7 +154,7 @@ const struct cpu_lack *cpu_features_lack(const struct cpu_features *f)
 		return &pages;
 	if (t.address_bits != 48)
 		return &addresses;
-	return has_named(&t, "sme") ? &matrices : has_named(&t, "fpmr") ? &fp8 : NULL;
+	return has_named(&t, "sme") ? &matrices : has_named(&t, "fpmr") ? &fp8 : nullptr;
 }
 
 void cpu_features_drop(struct cpu_features *f, const char *name)

@@ -51,5 +51,5 @@ const char *cpu_counter_bad(void)
 		return "the kernel does not trust the processor's counter";
 	if (!__get_cpuid(POWER_LEAF, &a, &b, &c, &d) || !(d & INVARIANT_COUNTER))
 		return "the processor's counter changes its speed";
-	return NULL;
+	return nullptr;
 }

@@ -127,7 +127,7 @@ const struct cpu_lack *cpu_features_lack(const struct cpu_features *f)
 	static const struct cpu_lack xsave = {"has no XSAVE",
 					      "give a virtual machine the CPU type host, or Haswell or newer"};
 
-	return word_of(f, ECX_1) & bit_OSXSAVE ? NULL : &xsave;
+	return word_of(f, ECX_1) & bit_OSXSAVE ? nullptr : &xsave;
 }
 
 void cpu_features_drop(struct cpu_features *f, const char *name)

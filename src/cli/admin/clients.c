@@ -25,7 +25,7 @@ static void day(char *buf, size_t cap, double seconds)
 
 static int add(struct cli *cx, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	uint64_t seconds = 0;
 	char until[32];
 
@@ -52,11 +52,11 @@ static int add(struct cli *cx, struct err *e)
 
 static int list(struct cli *cx, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	char until[32];
 	size_t i;
 
-	if (client_ask(cx->at, "Clients", NULL, SECONDS, &reply, e) < 0)
+	if (client_ask(cx->at, "Clients", nullptr, SECONDS, &reply, e) < 0)
 		return e->code;
 	if (cli_given(cx, "json")) {
 		out_json(reply);
@@ -79,7 +79,7 @@ static int list(struct cli *cx, struct err *e)
 
 static int remove_one(struct cli *cx, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 
 	if (cx->argc < 2)
 		return err_set(e, -EINVAL, "client remove: which one? godwit client list shows them");

@@ -34,7 +34,7 @@ static void print_check(const json_t *c)
 /* What only the command can know. */
 static void add_own_checks(const struct cli *cx, json_t *checks)
 {
-	_cleanup_json_ json_t *status = NULL;
+	_cleanup_json_ json_t *status = nullptr;
 	struct err e = {0};
 	const char *version;
 
@@ -56,13 +56,13 @@ static void add_own_checks(const struct cli *cx, json_t *checks)
 
 int verb_doctor(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	const json_t *c;
 	int code = CLI_OK;
 	size_t i;
 
-	if (client_ask(cx->at, "Doctor", NULL, DOCTOR_SECONDS, &reply, &e) < 0) {
+	if (client_ask(cx->at, "Doctor", nullptr, DOCTOR_SECONDS, &reply, &e) < 0) {
 		if (e.reason != CLI_REASON_NO_DAEMON)
 			return cli_fail(&e);
 		reply = json_pack("{s:[{s:s,s:s,s:s,s:s}]}", "checks", "name", "daemon", "state", "fail", "text",

@@ -202,7 +202,7 @@ static void check_sleep(json_t *checks, const struct units *u)
 
 void doctor_units(json_t *checks, json_int_t daemon)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct units u = {0};
 	int r;
 

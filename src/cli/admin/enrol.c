@@ -10,7 +10,7 @@
 int verb_enrol(struct cli *cx)
 {
 	_cleanup_free_ char **argv = calloc((size_t)cx->argc + 4, sizeof(*argv));
-	_cleanup_free_ char *self = realpath("/proc/self/exe", NULL);
+	_cleanup_free_ char *self = realpath("/proc/self/exe", nullptr);
 	char script[PATH_MAX];
 	struct err e = {0};
 

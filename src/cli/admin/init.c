@@ -15,7 +15,7 @@ json_t *membership_params(struct cli *cx, struct err *e)
 
 	if (port && cli_number(port, "port", 1, 65535, &number, e) < 0) {
 		json_decref(params);
-		return NULL;
+		return nullptr;
 	}
 	if (name)
 		(void)json_object_set_new(params, "name", json_string(name));
@@ -41,8 +41,8 @@ void membership_warn(const json_t *reply)
 
 int membership_address(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	const char *address = cx->argc > 1 ? cx->argv[1] : NULL;
+	_cleanup_json_ json_t *reply = nullptr;
+	const char *address = cx->argc > 1 ? cx->argv[1] : nullptr;
 	struct err e = {0};
 
 	if (client_ask(cx->at, "Address", json_pack("{s:s*}", "address", address), 15, &reply, &e) < 0)
@@ -56,7 +56,7 @@ int membership_address(struct cli *cx)
 	return CLI_OK;
 }
 
-/* ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT. NULL with e. */
+/* ADDRESS, ADDRESS:PORT or [ADDRESS]:PORT. nullptr with e. */
 static json_t *meet_params(const char *typed, struct err *e)
 {
 	const char *colon = strrchr(typed, ':');
@@ -65,13 +65,13 @@ static json_t *meet_params(const char *typed, struct err *e)
 	if (!colon || colon == typed || (colon != strchr(typed, ':') && colon[-1] != ']'))
 		return json_pack("{s:s}", "address", typed);
 	if (cli_number(colon + 1, "port", 1, 65535, &port, e) < 0)
-		return NULL;
+		return nullptr;
 	return json_pack("{s:s%, s:i}", "address", typed, (size_t)(colon - typed), "port", (int)port);
 }
 
 int membership_meet(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	json_t *params;
 
@@ -92,7 +92,7 @@ int membership_meet(struct cli *cx)
 
 int verb_init(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	json_t *params = membership_params(cx, &e);
 

@@ -65,7 +65,7 @@ static size_t prompt_line(char *buf, size_t cap)
 	n = read_line(buf, cap);
 	(void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
 	for (i = 0; i < ARRAY_SIZE(ends); i++)
-		(void)sigaction(ends[i], &before[i], NULL);
+		(void)sigaction(ends[i], &before[i], nullptr);
 	(void)fputc('\n', stderr);
 	return n;
 }
@@ -85,13 +85,13 @@ int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err
 
 int verb_join(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	bool shown = cx->argc && strcmp(cx->argv[0], "-") != 0;
 	char token[TOKEN_LINE_MAX];
 	struct err e = {0};
 	json_t *params;
 
-	if (membership_token(cx->argc ? cx->argv[0] : NULL, token, &e) < 0)
+	if (membership_token(cx->argc ? cx->argv[0] : nullptr, token, &e) < 0)
 		return cli_fail(&e);
 	if (shown && isatty(STDERR_FILENO))
 		(void)fputs("godwit: others may have seen a token that is given as an argument; \"godwit join -\" asks "

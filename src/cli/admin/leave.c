@@ -12,10 +12,10 @@
 
 int verb_leave(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
-	if (client_ask(cx->at, "Leave", NULL, LEAVE_SECONDS, &reply, &e) < 0)
+	if (client_ask(cx->at, "Leave", nullptr, LEAVE_SECONDS, &reply, &e) < 0)
 		return cli_fail(&e);
 	(void)fprintf(stderr, "This node belongs to no cluster any more.\n");
 	return CLI_OK;
@@ -23,7 +23,7 @@ int verb_leave(struct cli *cx)
 
 int membership_forget(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	const json_t *name;
 	size_t i;

@@ -24,13 +24,13 @@ static void tell(long long pid, const char *text)
 
 void cli_tell_left(const char *at, const char *what)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	const json_t *one;
 	char text[400];
 	size_t i;
 
-	if (client_ask(at, "Processes", NULL, 5, &reply, &e) < 0)
+	if (client_ask(at, "Processes", nullptr, 5, &reply, &e) < 0)
 		return;
 	json_array_foreach(json_object_get(reply, "processes"), i, one)
 	{

@@ -6,11 +6,12 @@
 #include <jansson.h>
 #include "cli/core/cli.h"
 
-/* The parameters of --name, --address and --port as far as they were given; owned by the caller. NULL: -EINVAL in e. */
+/* The parameters of --name, --address and --port as far as they were given; owned by the caller. nullptr: -EINVAL in e.
+ */
 json_t *membership_params(struct cli *cx, struct err *e);
 void membership_warn(const json_t *reply); /* its warnings, to stderr */
 #define TOKEN_LINE_MAX 4096
-/* Takes a token from an argument, which is wiped; for NULL or "-", from standard input. -EINVAL with e. */
+/* Takes a token from an argument, which is wiped; for nullptr or "-", from standard input. -EINVAL with e. */
 int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err *e) _must_check_;
 /* godwit node address, meet, forget and renew-key; exit codes */
 int membership_address(struct cli *cx);

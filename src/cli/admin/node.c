@@ -42,7 +42,7 @@ static int set_again(const struct cli *cx, const char *action, const char *node,
 	do {
 		*e = (struct err){0};
 		json_decref(take_ptr(*reply));
-		(void)poll(NULL, 0, LOOK_MS);
+		(void)poll(nullptr, 0, LOOK_MS);
 		r = set(cx, action, node, reply, e);
 	} while (r < 0 && e->reason == CLI_REASON_NO_DAEMON && clock_mono_ns() < deadline);
 	return r;
@@ -87,9 +87,9 @@ static int wait_until_empty(const struct cli *cx, const char *action, const char
 
 int verb_node(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
-	const char *node = cx->argc > 1 ? cx->argv[1] : NULL;
+	const char *node = cx->argc > 1 ? cx->argv[1] : nullptr;
 	const struct action *a = actions, *end = actions + ARRAY_SIZE(actions);
 	bool wait = cli_given(cx, "wait") || cli_given(cx, "timeout");
 	bool expel = !strcmp(cx->argv[0], "expel");
@@ -125,7 +125,7 @@ int verb_node(struct cli *cx)
 		return cli_fail(&e);
 	}
 	if (!strcmp(a->word, "hold") && out_num(reply, "expelling") > 0) /* a held agent answers nobody */
-		(void)poll(NULL, 0, (int)(HOLD_LOOK_NS / NSEC_PER_MSEC));
+		(void)poll(nullptr, 0, (int)(HOLD_LOOK_NS / NSEC_PER_MSEC));
 	if (cli_given(cx, "json")) {
 		out_json(reply);
 		return CLI_OK;

@@ -10,12 +10,12 @@
 
 int membership_renew_key(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
 	if (cx->argc > 1)
 		(void)err_set(&e, -EINVAL, "node renew-key takes no name: run it on the node whose key is meant");
-	if (e.code || client_ask(cx->at, "RenewKey", NULL, RENEW_SECONDS, &reply, &e) < 0)
+	if (e.code || client_ask(cx->at, "RenewKey", nullptr, RENEW_SECONDS, &reply, &e) < 0)
 		return cli_fail(&e);
 	if (cli_given(cx, "json")) {
 		out_json(reply);

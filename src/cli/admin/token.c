@@ -12,7 +12,7 @@
 
 static int withdraw(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	char token[TOKEN_LINE_MAX];
 	struct err e = {0};
 	json_t *params;
@@ -40,7 +40,7 @@ static int withdraw(struct cli *cx)
 
 int verb_token(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	char text[64] = "";
 	struct tm tm = {0};

@@ -66,7 +66,7 @@ int cli_exec(char **argv)
 {
 	int code;
 
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	(void)execvp(argv[0], argv);
 	code = errno == ENOENT || errno == ENOTDIR ? CLI_NOT_FOUND : CLI_NOT_EXECUTABLE;
 	(void)fprintf(stderr, "godwit: cannot execute \"%.200s\": %s\n", argv[0], strerror(errno));
@@ -88,7 +88,7 @@ int cli_end_as(int status)
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, WTERMSIG(status));
 	(void)raise(WTERMSIG(status));
-	(void)sigprocmask(SIG_UNBLOCK, &set, NULL);
+	(void)sigprocmask(SIG_UNBLOCK, &set, nullptr);
 	return 128 + WTERMSIG(status);
 }
 

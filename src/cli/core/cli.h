@@ -19,28 +19,28 @@ enum cli_exit {
 
 struct cli_option {
 	char letter; /* 0: long form only */
-	const char *name; /* NULL ends a list */
-	const char *arg; /* NULL: a switch; else the argument's name, which is also its kind for the completion */
+	const char *name; /* nullptr ends a list */
+	const char *arg; /* nullptr: a switch; else the argument's name, which is also its kind for the completion */
 	const char *help;
 };
 
 struct cli_example {
-	const char *command; /* NULL ends a list */
+	const char *command; /* nullptr ends a list */
 	const char *what;
 };
 
 struct cli;
 
 struct cli_verb {
-	const char *name; /* NULL ends a list */
-	const char *group; /* heading before this verb in the list of verbs, else NULL */
+	const char *name; /* nullptr ends a list */
+	const char *group; /* heading before this verb in the list of verbs, else nullptr */
 	const char *args; /* synopsis of what follows the options; "" for nothing */
 	const char *summary; /* one line, no full stop */
 	const char *text; /* paragraphs, separated by empty lines */
-	const struct cli_option *options; /* NULL: none but the common ones */
-	const struct cli_example *examples; /* NULL only for hidden verbs */
-	const struct cli_verb *sub; /* verbs of the second level, or NULL */
-	int (*run)(struct cli *cx); /* returns an exit code; NULL when sub is there */
+	const struct cli_option *options; /* nullptr: none but the common ones */
+	const struct cli_example *examples; /* nullptr only for hidden verbs */
+	const struct cli_verb *sub; /* verbs of the second level, or nullptr */
+	int (*run)(struct cli *cx); /* returns an exit code; nullptr when sub is there */
 	int min_args, max_args; /* of what follows the options; max -1: any number */
 	bool command; /* a command follows: the first argument that is no option ends the options, own failure is 125 */
 	bool foreign; /* what is none of its options, in their long form, begins the words of another program */
@@ -51,32 +51,32 @@ struct cli_verb {
 
 /* A parsed command line. All pointers lead into argv or into the table. */
 struct cli {
-	const struct cli_verb *verb; /* never NULL after cli_parse() */
-	const struct cli_verb *parent; /* of a second-level verb, else NULL */
-	const char *values[CLI_OPTIONS_MAX]; /* by index of verb->options; "" for a switch; NULL: not given */
-	const char *at; /* --at, or NULL */
+	const struct cli_verb *verb; /* never nullptr after cli_parse() */
+	const struct cli_verb *parent; /* of a second-level verb, else nullptr */
+	const char *values[CLI_OPTIONS_MAX]; /* by index of verb->options; "" for a switch; nullptr: not given */
+	const char *at; /* --at, or nullptr */
 	bool help; /* --help was given: show it instead */
 	int argc; /* what follows the options */
 	char **argv;
-	char **words; /* the verb and its options, up to argv; NULL: no verb was typed */
+	char **words; /* the verb and its options, up to argv; nullptr: no verb was typed */
 };
 
 extern const struct cli_verb cli_verbs[]; /* the table */
 extern const struct cli_option cli_common_options[];
 
 /* Understands a command line; does nothing else. argv[0] is skipped; argv may be reordered. 0, or -EINVAL with a
- * sentence that names the nearest word for a typo; ret->verb then says how far it came (may be NULL). */
+ * sentence that names the nearest word for a typo; ret->verb then says how far it came (may be nullptr). */
 int cli_parse(struct cli *ret, int argc, char **argv, struct err *e) _must_check_;
 /* Parses and runs; the whole program. Returns the exit code. */
 int cli_main(int argc, char **argv);
 
-/* The argument of an option, "" for a switch, NULL when not given. The name must be in the verb's table. */
+/* The argument of an option, "" for a switch, nullptr when not given. The name must be in the verb's table. */
 const char *cli_value(const struct cli *cx, const char *name);
 bool cli_given(const struct cli *cx, const char *name);
 const struct cli_verb *cli_find(const struct cli_verb *list, const char *name);
 /* Says that the word is no verb, and what may have been meant. Always -EINVAL. */
 int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *e);
-/* The name in the list that is at most two slips away from the word, or NULL. */
+/* The name in the list that is at most two slips away from the word, or nullptr. */
 const char *cli_nearest(const struct cli_verb *list, const char *word);
 /* Slips (insert, drop, change, swap neighbours) between two words; bytes. Words beyond 32 bytes count as 99. */
 unsigned cli_distance(const char *a, const char *b);

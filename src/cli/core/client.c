@@ -43,9 +43,9 @@ int client_open_path(struct client *c, const char *path, struct err *e)
 	int fd;
 
 	/* -EAGAIN: more come than the daemon has taken yet */
-	while ((fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, NULL)) == -EAGAIN &&
+	while ((fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, nullptr)) == -EAGAIN &&
 	       clock_mono_ns() < deadline)
-		(void)poll(NULL, 0, 10);
+		(void)poll(nullptr, 0, 10);
 	buf_init(&c->in, REPLY_MAX);
 	if (fd < 0)
 		return err_reason(e, CLI_REASON_NO_DAEMON, fd, "no godwitd answers at %s (%s)", path, strerror(-fd));
@@ -73,7 +73,7 @@ int client_send(struct client *c, const char *method, json_t *params, bool more,
 {
 	uint64_t deadline = clock_mono_ns() + SEND_SECONDS * NSEC_PER_SEC;
 	_cleanup_json_ json_t *request = json_pack("{s:o}", "parameters", params ? params : json_object());
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char name[64];
 	size_t off = 0, n;
 
@@ -119,7 +119,7 @@ static int reply_error(const char *error, const json_t *params, struct err *e)
 
 static int take_reply(struct client *c, size_t n, json_t **ret, bool *ret_continues, struct err *e)
 {
-	_cleanup_json_ json_t *reply = json_loadb((const char *)buf_head(&c->in), n, 0, NULL);
+	_cleanup_json_ json_t *reply = json_loadb((const char *)buf_head(&c->in), n, 0, nullptr);
 	const char *error;
 	json_t *params;
 
@@ -141,7 +141,7 @@ int client_receive(struct client *c, uint64_t deadline, json_t **ret, bool *ret_
 	size_t seen = 0;
 
 	for (;;) {
-		const uint8_t *end = c->in.len > seen ? memchr(buf_head(&c->in) + seen, 0, c->in.len - seen) : NULL;
+		const uint8_t *end = c->in.len > seen ? memchr(buf_head(&c->in) + seen, 0, c->in.len - seen) : nullptr;
 		uint8_t *p;
 		ssize_t n;
 
@@ -179,6 +179,6 @@ int client_ask(const char *at, const char *method, json_t *params, unsigned seco
 	if (r == 0)
 		r = client_send(&c, method, json_incref(owned), false, e);
 	if (r == 0)
-		r = client_receive(&c, clock_mono_ns() + seconds * NSEC_PER_SEC, ret, NULL, e);
+		r = client_receive(&c, clock_mono_ns() + seconds * NSEC_PER_SEC, ret, nullptr, e);
 	return r;
 }

@@ -25,7 +25,7 @@ static inline void cleanup_json(json_t **j)
 }
 #define _cleanup_json_ _cleanup_(cleanup_json)
 
-/* The socket that --at, $GODWIT_SOCKET, $GODWIT_RUN or the default name, in this order; at may be NULL. A word
+/* The socket that --at, $GODWIT_SOCKET, $GODWIT_RUN or the default name, in this order; at may be nullptr. A word
  * without '/' is a node of the sandbox. 0 or -ENOENT. */
 int client_path(const char *at, char *buf, size_t cap, struct err *e) _must_check_;
 
@@ -34,10 +34,10 @@ int client_open(struct client *c, const char *at, struct err *e) _must_check_;
 int client_open_path(struct client *c, const char *path, struct err *e) _must_check_;
 void client_close(struct client *c);
 
-/* Sends a request, method without the interface. params is taken over and may be NULL. */
+/* Sends a request, method without the interface. params is taken over and may be nullptr. */
 int client_send(struct client *c, const char *method, json_t *params, bool more, struct err *e) _must_check_;
 /* Waits for one reply; *ret is its parameters, owned by the caller. deadline: CLOCK_MONOTONIC ns. An error reply
- * gives its reason number and sentence in e. -EPIPE: the daemon has closed. ret_continues may be NULL. */
+ * gives its reason number and sentence in e. -EPIPE: the daemon has closed. ret_continues may be nullptr. */
 int client_receive(struct client *c, uint64_t deadline, json_t **ret, bool *ret_continues, struct err *e) _must_check_;
 
 /* One request and its reply on a connection of its own; seconds is the deadline. */

@@ -45,7 +45,7 @@ const char *event_program(char *buf, size_t cap, const json_t *event)
 
 	if (command)
 		command[strcspn(command, " ")] = '\0';
-	name = command ? strrchr(command, '/') : NULL;
+	name = command ? strrchr(command, '/') : nullptr;
 	(void)snprintf(buf, cap, "%s", name && name[1] ? name + 1 : command ? command : "?");
 	return buf;
 }
@@ -53,7 +53,7 @@ const char *event_program(char *buf, size_t cap, const json_t *event)
 const char *event_end(char *buf, size_t cap, const json_t *event)
 {
 	const json_t *code = json_object_get(event, "exit"), *signal = json_object_get(event, "signal");
-	const char *name = json_is_integer(signal) ? sigabbrev_np((int)json_integer_value(signal)) : NULL;
+	const char *name = json_is_integer(signal) ? sigabbrev_np((int)json_integer_value(signal)) : nullptr;
 
 	if (!strcmp(out_str(event, "event"), "lost"))
 		(void)snprintf(buf, cap, "lost");
@@ -136,15 +136,15 @@ static void put(FILE *f, const json_t *event)
 
 char *event_text(const json_t *event)
 {
-	char *text = NULL;
+	char *text = nullptr;
 	size_t n;
 	FILE *f = open_memstream(&text, &n);
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	put(f, event);
 	if (fclose(f) == 0)
 		return text;
 	free(text);
-	return NULL;
+	return nullptr;
 }

@@ -78,7 +78,7 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 	(void)json_object_set_new(f->params, "last", json_integer(FEED_EVENTS_MOST));
 	do {
 		client_close(&f->c);
-		(void)poll(NULL, 0, RETRY_MS);
+		(void)poll(nullptr, 0, RETRY_MS);
 		*e = (struct err){0};
 		r = ask_history(f, true, e);
 		if (r == 0)
@@ -94,7 +94,7 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 
 int feed_next(struct feed *f, uint64_t deadline, json_t **ret, bool *ret_more, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	int r = client_receive(&f->c, deadline, &reply, ret_more, e);
 	bool restarted = r < 0 && f->answered && e->reason == CLI_REASON_NO_DAEMON;
 	const json_t *events;

@@ -11,7 +11,7 @@ struct feed {
 	struct client c; /* its descriptor is ready when events have come */
 	const char *at;
 	json_t *params; /* of History */
-	json_t *last; /* the newest event that was given out; NULL: none */
+	json_t *last; /* the newest event that was given out; nullptr: none */
 	uint64_t begun_us;
 	bool answered; /* by any daemon */
 };

@@ -42,7 +42,7 @@ void out_table_release(struct out_table *t)
 	for (size_t i = 0; i < t->rows * t->n; i++)
 		free(t->cells[i]);
 	free(t->cells);
-	t->cells = NULL;
+	t->cells = nullptr;
 	t->rows = t->cap = 0;
 }
 
@@ -149,7 +149,7 @@ bool out_colour(FILE *f)
 unsigned out_width(FILE *f)
 {
 	const char *told = getenv("COLUMNS");
-	unsigned long columns = told ? strtoul(told, NULL, 10) : 0;
+	unsigned long columns = told ? strtoul(told, nullptr, 10) : 0;
 	struct winsize w = {0};
 
 	if (ioctl(fileno(f), TIOCGWINSZ, &w) < 0)

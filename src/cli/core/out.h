@@ -22,7 +22,7 @@ struct out_column {
 struct out_table {
 	const struct out_column *columns;
 	size_t n; /* columns */
-	char **cells; /* rows * n, owned; NULL where memory was short */
+	char **cells; /* rows * n, owned; nullptr where memory was short */
 	size_t rows, cap;
 };
 
@@ -32,7 +32,7 @@ void out_row(struct out_table *t, const char *const *cells);
 void out_table_print(const struct out_table *t, FILE *f);
 void out_table_release(struct out_table *t);
 
-/* A new copy in which control characters have become '?'. NULL: out of memory. */
+/* A new copy in which control characters have become '?'. nullptr: out of memory. */
 char *out_safe(const char *s);
 /* Short human forms, written into buf, which is returned: "16.2 MB", "3.1 ms", "0.52". */
 const char *out_size(char *buf, size_t cap, double bytes);

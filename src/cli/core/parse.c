@@ -61,7 +61,7 @@ static bool near(const char *word, const char *name, unsigned *best)
 
 const char *cli_nearest(const struct cli_verb *list, const char *word)
 {
-	const char *found = NULL;
+	const char *found = nullptr;
 	unsigned best = 99;
 
 	for (const struct cli_verb *v = list; v->name; v++) {
@@ -77,7 +77,7 @@ const struct cli_verb *cli_find(const struct cli_verb *list, const char *name)
 		if (strcmp(v->name, name) == 0)
 			return v;
 	}
-	return NULL;
+	return nullptr;
 }
 
 int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *e)
@@ -101,7 +101,7 @@ int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *
 
 static int unknown_option(const struct cli_verb *v, const char *word, struct err *e)
 {
-	const char *found = NULL, *name = word + strspn(word, "-");
+	const char *found = nullptr, *name = word + strspn(word, "-");
 	char bare[WORD_MAX + 1];
 	unsigned best = 99;
 
@@ -133,7 +133,7 @@ static void build_tables(const struct cli_verb *v, struct getopt_tables *t)
 		for (int i = 0; list && list[i].name && i < CLI_OPTIONS_MAX; i++) {
 			const struct cli_option *o = &list[i];
 
-			t->longs[l++] = (struct option){o->name, o->arg ? required_argument : no_argument, NULL,
+			t->longs[l++] = (struct option){o->name, o->arg ? required_argument : no_argument, nullptr,
 							(pass ? COMMON_BASE : OWN_BASE) + i};
 			if (o->letter) {
 				t->shorts[s++] = o->letter;
@@ -214,7 +214,7 @@ static int parse_options(struct cli *cx, int argc, char **argv, struct err *e)
 	build_tables(v, &t);
 	opterr = 0;
 	optind = 0; /* glibc: begin anew */
-	while ((c = getopt_long(argc, argv, t.shorts, t.longs, NULL)) != -1) {
+	while ((c = getopt_long(argc, argv, t.shorts, t.longs, nullptr)) != -1) {
 		if (c == '?') { /* optopt is the letter; a long option is the word before the next one */
 			char letter[] = {'-', (char)optopt, '\0'};
 
@@ -323,12 +323,12 @@ const char *cli_value(const struct cli *cx, const char *name)
 		if (strcmp(cx->verb->options[i].name, name) == 0)
 			return cx->values[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool cli_given(const struct cli *cx, const char *name)
 {
-	return cli_value(cx, name) != NULL;
+	return cli_value(cx, name) != nullptr;
 }
 
 int cli_pid(const char *word, int64_t *ret, struct err *e)

@@ -32,7 +32,7 @@ int signal_process(const char *at, const json_t *process, const char *name, stru
 	fd = pid > 1 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
 	if (fd < 0 || proc_read_stat(pid, &st) < 0 || st.start_time != (uint64_t)out_num(process, "start"))
 		return err_set(e, -ESRCH, "The process has ended.");
-	if (syscall(SYS_pidfd_send_signal, fd, numbers[i], NULL, 0) < 0)
+	if (syscall(SYS_pidfd_send_signal, fd, numbers[i], nullptr, 0) < 0)
 		return err_set(e, -errno, "%s", strerror(errno));
 	return 0;
 }

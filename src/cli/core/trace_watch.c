@@ -17,7 +17,7 @@ char *watch_line(const json_t *reply)
 	time_t s = (time_t)(ns / NSEC_PER_SEC);
 	_cleanup_free_ char *call = out_safe(out_str(reply, "line"));
 	const char *served = out_str(reply, "served");
-	char us[24], took[40], *line = NULL;
+	char us[24], took[40], *line = nullptr;
 	struct tm tm = {0};
 
 	(void)localtime_r(&s, &tm);
@@ -27,7 +27,7 @@ char *watch_line(const json_t *reply)
 		(void)snprintf(took, sizeof(took), "<%s> home", out_duration(us, sizeof(us), out_num(reply, "us")));
 	if (!call || asprintf(&line, "%02d:%02d:%02d.%06u  %s  %s", tm.tm_hour, tm.tm_min, tm.tm_sec,
 			      (unsigned)(ns % NSEC_PER_SEC / NSEC_PER_USEC), call, took) < 0)
-		return NULL;
+		return nullptr;
 	return line;
 }
 
@@ -84,10 +84,10 @@ bool watch_look(struct watch *w)
 	bool changed = false;
 
 	for (unsigned i = 0; i < LOOK_MAX && w->c.fd >= 0; i++) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = nullptr;
 		struct err e = {0};
 
-		if (client_receive(&w->c, clock_mono_ns(), &reply, NULL, &e) == 0) {
+		if (client_receive(&w->c, clock_mono_ns(), &reply, nullptr, &e) == 0) {
 			take(w, reply);
 		} else if (e.reason == CLI_REASON_TIMEOUT) {
 			break;
@@ -117,7 +117,7 @@ static size_t sorted(const struct watch *w, struct watch_call *ret)
 
 static const char *newest(const struct watch *w, size_t i)
 {
-	return i < w->n_lines && i < WATCH_LINES ? w->lines[(w->n_lines - 1 - i) % WATCH_LINES] : NULL;
+	return i < w->n_lines && i < WATCH_LINES ? w->lines[(w->n_lines - 1 - i) % WATCH_LINES] : nullptr;
 }
 
 json_t *watch_json(const struct watch *w)
@@ -139,12 +139,12 @@ char *watch_text(const struct watch *w)
 {
 	struct watch_call by[WATCH_CALLS];
 	size_t n = sorted(w, by), size = 0;
-	char *text = NULL, each[24], all[24];
+	char *text = nullptr, each[24], all[24];
 	FILE *f = open_memstream(&text, &size);
 	const char *line;
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	if (*w->over)
 		(void)fprintf(f, "%s\n", w->over);
 	else
@@ -161,7 +161,7 @@ char *watch_text(const struct watch *w)
 		(void)fprintf(f, "%s%s\n", i ? "" : "\n", line);
 	if (fclose(f) != 0) {
 		free(text);
-		return NULL;
+		return nullptr;
 	}
 	return text;
 }

@@ -29,7 +29,7 @@ struct watch {
 	char over[400]; /* why no more will come; "" while they do */
 };
 
-/* A line of the trace for people, made safe for a terminal; NULL: out of memory. */
+/* A line of the trace for people, made safe for a terminal; nullptr: out of memory. */
 char *watch_line(const json_t *reply);
 
 /* process: an object with pid and start. Release with watch_end(), also after an error. */
@@ -40,7 +40,7 @@ void watch_end(struct watch *w);
 
 /* {seconds, calls: [{call, count, us}], lines, over}: what took longest and what is newest first. */
 json_t *watch_json(const struct watch *w);
-/* The same as text. NULL: out of memory. */
+/* The same as text. nullptr: out of memory. */
 char *watch_text(const struct watch *w);
 
 #endif

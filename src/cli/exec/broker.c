@@ -46,12 +46,12 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 		(void)snprintf(run, sizeof(run), "GODWIT_RUN=%.*s", (int)(slash - control), control);
 		env[n++] = run;
 	}
-	env[n] = NULL;
+	env[n] = nullptr;
 }
 
 [[noreturn]] static void become_broker(const char *path, const char *control, int listening)
 {
-	char *env[ENV_MAX], text[4096], name[] = "godwit-execd", *argv[] = {name, NULL};
+	char *env[ENV_MAX], text[4096], name[] = "godwit-execd", *argv[] = {name, nullptr};
 	sigset_t none;
 	int fd, i;
 
@@ -60,7 +60,7 @@ static void clean_environment(char *env[static ENV_MAX], char *text, size_t cap,
 	for (i = 1; i < NSIG; i++)
 		(void)signal(i, SIG_DFL);
 	(void)sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	(void)sigprocmask(SIG_SETMASK, &none, nullptr);
 	fd = open("/dev/null", O_RDWR);
 	for (i = 0; i < 3; i++)
 		(void)dup2(fd, i);
@@ -92,7 +92,7 @@ static int start_broker(const char *control, int listening, struct err *e)
 	}
 	if (pid < 0)
 		return err_set(e, -errno, "no process can be started: %s", strerror(errno));
-	while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
+	while (waitpid(pid, nullptr, 0) < 0 && errno == EINTR)
 		;
 	return 0;
 }
@@ -119,7 +119,7 @@ static int find_broker(const char *control, unsigned number, uint64_t patience_n
 		} else if (listening != -EADDRINUSE) {
 			return err_set(e, listening, "the broker cannot be started: %s", strerror(-listening));
 		} else {
-			(void)poll(NULL, 0, AGAIN_MS); /* bound, and about to listen, or to close it */
+			(void)poll(nullptr, 0, AGAIN_MS); /* bound, and about to listen, or to close it */
 		}
 	} while (clock_mono_ns() < deadline);
 	return -EAGAIN;
@@ -127,7 +127,7 @@ static int find_broker(const char *control, unsigned number, uint64_t patience_n
 
 int exec_own_broker(const char *control, struct err *e)
 {
-	_cleanup_close_ int listening = broker_listen(NULL, 0);
+	_cleanup_close_ int listening = broker_listen(nullptr, 0);
 	_cleanup_close_ int fd = listening < 0 ? listening : broker_connect_to(listening);
 
 	if (fd < 0)

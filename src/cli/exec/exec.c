@@ -55,14 +55,14 @@ static json_t *list_of(const char *text, struct err *e)
 		return list;
 	json_decref(list);
 	(void)err_set(e, -EINVAL, "exec: --from needs the names of nodes, with commas between");
-	return NULL;
+	return nullptr;
 }
 
-/* The node, in a static buffer; "" is this one. NULL with e. */
+/* The node, in a static buffer; "" is this one. nullptr with e. */
 static const char *choose(struct cli *cx, struct err *e)
 {
 	static char node[65];
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	json_t *params, *list;
 	const char *name;
 
@@ -73,12 +73,12 @@ static const char *choose(struct cli *cx, struct err *e)
 		list = list_of(cli_value(cx, "from"), e);
 		if (!list) {
 			json_decref(params);
-			return NULL;
+			return nullptr;
 		}
 		(void)json_object_set_new(params, "nodes", list);
 	}
 	if (client_ask(cx->at, "Place", params, PLACE_SECONDS, &reply, e) < 0)
-		return NULL;
+		return nullptr;
 	name = json_string_value(json_object_get(reply, "node"));
 	(void)snprintf(node, sizeof(node), "%s", name && !json_is_true(json_object_get(reply, "self")) ? name : "");
 	return node;
@@ -99,7 +99,7 @@ static bool is_named(const char *variable, const char *names)
 	return false;
 }
 
-/* The command's environment, by the rules of --clear-env and --env. NULL: out of memory. */
+/* The command's environment, by the rules of --clear-env and --env. nullptr: out of memory. */
 static char **environment(const struct cli *cx)
 {
 	char **list, **from;
@@ -158,17 +158,17 @@ static int run_timed(const struct cli *cx)
 		if (getppid() != parent)
 			_exit(CLI_SELF);
 		(void)signal(SIGCHLD, old);
-		(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+		(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 		_exit(cli_exec(cx->argv));
 	}
 	if (pid < 0)
-		(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+		(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 	status = pid < 0 ? -1 : wait_for(pid, &set, &used);
 	if (status < 0) {
 		(void)fprintf(stderr, "godwit: no process can be started: %s\n", strerror(errno));
 		return CLI_SELF;
 	}
-	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 	usage = exec_usage_of(&used);
 	say_time("this node", begin, &usage);
 	return cli_end_as(status);
@@ -217,7 +217,7 @@ static uint64_t blocked_signals(void)
 	uint64_t bits = 0;
 	sigset_t set;
 
-	(void)sigprocmask(SIG_BLOCK, NULL, &set);
+	(void)sigprocmask(SIG_BLOCK, nullptr, &set);
 	for (int i = 1; i < NSIG; i++)
 		bits |= sigismember(&set, i) == 1 ? 1ULL << (i - 1) : 0;
 	return bits;
@@ -292,8 +292,8 @@ static int describe(struct exec_session *s, struct err *e)
 		r = pack(&env, s->env);
 	if (r == 0) {
 		m.argv = (struct wire_bytes){buf_head(&argv), argv.len};
-		m.env = (struct wire_bytes){env.len ? buf_head(&env) : NULL, env.len};
-		m.given = (struct wire_bytes){given.len ? buf_head(&given) : NULL, given.len};
+		m.env = (struct wire_bytes){env.len ? buf_head(&env) : nullptr, env.len};
+		m.given = (struct wire_bytes){given.len ? buf_head(&given) : nullptr, given.len};
 		r = wire_exec_start_encode(&m, &s->f.out);
 	}
 	if (r == -EMSGSIZE)
@@ -357,10 +357,10 @@ static int no_command(const char *where, const char *name, const struct err *e)
 
 int exec_may_here(const char *at, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err unheard = {0};
 
-	if (client_ask(at, "Status", NULL, PLACE_SECONDS, &reply, &unheard) < 0 ||
+	if (client_ask(at, "Status", nullptr, PLACE_SECONDS, &reply, &unheard) < 0 ||
 	    !json_is_true(json_object_get(reply, "gatekeeper")))
 		return 0;
 	return err_set(e, -EPERM, "%s is a gatekeeper and executes nothing itself", out_str(reply, "name"));
@@ -461,7 +461,7 @@ int verb_exec(struct cli *cx)
 		return CLI_SELF;
 	}
 	exec_look(&s, cli_given(cx, "no-stdin"), cli_given(cx, "no-tty"));
-	s.node = s.env ? choose(cx, &e) : NULL;
+	s.node = s.env ? choose(cx, &e) : nullptr;
 	if (!s.env)
 		(void)err_set(&e, -ENOMEM, "out of memory");
 	if (!s.node)

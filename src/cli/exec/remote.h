@@ -36,7 +36,7 @@ struct exec_tail {
 /* A command on another node, from the side of its caller. */
 struct exec_session {
 	const char *at, *node;
-	const char *dir; /* where the command begins, whatever is there; NULL: in the caller's directory */
+	const char *dir; /* where the command begins, whatever is there; nullptr: in the caller's directory */
 	char **argv, **env; /* of the command */
 	struct frames f; /* to the broker */
 	/* what the caller has */
@@ -51,11 +51,11 @@ struct exec_session {
 	bool owns_output; /* nothing else of this process will write to descriptor 1 */
 	struct given given; /* what it is to have open besides */
 	bool view; /* it is to see this node's whole tree: exec/view.h */
-	const char *far; /* else NULL, or the only directory that it is to have from here */
+	const char *far; /* else nullptr, or the only directory that it is to have from here */
 	bool abrupt; /* see EXEC_START */
 	uint32_t most; /* see EXEC_START */
 	bool patient; /* the same */
-	struct exec_tail *tail; /* to be filled, or NULL */
+	struct exec_tail *tail; /* to be filled, or nullptr */
 	/* how it went */
 	uint64_t digest; /* view_digest() as it was sent, or 0 */
 	bool shuns_broker; /* the user's broker is confined, and must not get a link */

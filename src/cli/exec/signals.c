@@ -63,7 +63,7 @@ void exec_catch_signals(const struct exec_session *s)
 	(void)signal(SIGPIPE, SIG_IGN);
 	for (size_t i = 0; i < ARRAY_SIZE(caught); i++)
 		if (!(s->ignored >> (caught[i] - 1) & 1))
-			(void)sigaction(caught[i], &sa, NULL);
+			(void)sigaction(caught[i], &sa, nullptr);
 }
 
 void exec_release_signals(const struct exec_session *s)
@@ -96,7 +96,7 @@ void exec_defer_signals(struct carrying *c)
 void exec_admit_signals(struct carrying *c)
 {
 	if (c->deferred_ns)
-		(void)sigprocmask(SIG_SETMASK, &c->mask, NULL);
+		(void)sigprocmask(SIG_SETMASK, &c->mask, nullptr);
 	c->deferred_ns = 0;
 }
 
@@ -248,8 +248,8 @@ void exec_pass_on_typed(struct carrying *c, int signo, sighandler_t ours)
 	c->typed = 0;
 	(void)kill(0, signo);
 	if (signo != SIGTSTP) /* we are about to end */
-		(void)poll(NULL, 0, SEEN_MS);
-	(void)sigaction(signo, &old, NULL);
+		(void)poll(nullptr, 0, SEEN_MS);
+	(void)sigaction(signo, &old, nullptr);
 }
 
 /* Once, and together with a script: its shell may continue the group at once. SIGTSTP stops no orphaned group. */
@@ -263,8 +263,9 @@ static void stop_self(struct carrying *c)
 	exec_pass_on_typed(c, SIGTSTP, SIG_DFL);
 	if (sigpending(&pending) < 0 || !sigismember(&pending, SIGCONT))
 		(void)raise(SIGSTOP);
-	(void)sigtimedwait(&set, NULL, &(struct timespec){0}); /* a second SIGCONT might end the command's next stop */
-	(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	(void)sigtimedwait(&set, nullptr,
+			   &(struct timespec){0}); /* a second SIGCONT might end the command's next stop */
+	(void)sigprocmask(SIG_SETMASK, &mask, nullptr);
 }
 
 void exec_stop_too(struct carrying *c)

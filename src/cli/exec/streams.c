@@ -64,7 +64,7 @@ void exec_look(struct exec_session *s, bool no_stdin, bool no_tty)
 			(void)close(i);
 	}
 	if (proc_read_status(getpid(), "SigIgn", ignored, sizeof(ignored)) == 0)
-		s->ignored = strtoull(ignored, NULL, 16);
+		s->ignored = strtoull(ignored, nullptr, 16);
 	for (i = 0; i < (s->tail ? 1 : 3); i++) /* what is to be kept must come */
 		if (s->open >> i & 1 && is_null(i))
 			s->null |= (uint8_t)(1 << i);
@@ -207,7 +207,7 @@ static int unhex(const char *text, uint8_t *out, size_t cap, size_t *ret)
 /* The broker has no link to the node yet: the daemon is asked, who knows who we are. */
 static int on_need(struct carrying *c, struct err *e)
 {
-	_cleanup_json_ json_t *params = json_pack("{s:s}", "node", c->s->node), *reply = NULL;
+	_cleanup_json_ json_t *params = json_pack("{s:s}", "node", c->s->node), *reply = nullptr;
 	struct wire_exec_link m = {.node = wire_str(c->s->node)};
 	const char *address, *link, *key;
 	uint8_t psk[64];
@@ -231,7 +231,7 @@ static int on_need(struct carrying *c, struct err *e)
 		return err_reason(e, CLI_REASON_PROTOCOL, -EPROTO, "the answer of the daemon cannot be read");
 	m.address = wire_str(address);
 	m.port = (uint16_t)json_integer_value(json_object_get(reply, "port"));
-	m.link_id = strtoull(link, NULL, 16);
+	m.link_id = strtoull(link, nullptr, 16);
 	m.psk = (struct wire_bytes){psk, n};
 	return wire_exec_link_encode(&m, &c->s->f.out);
 }
@@ -564,7 +564,7 @@ static void leave_behind(struct carrying *c, struct err *e)
 {
 	pid_t pid;
 
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	pid = fork();
 	if (pid > 0)
 		return;

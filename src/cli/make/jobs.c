@@ -40,7 +40,7 @@ static unsigned version_of(const char *tool)
 		(void)dup2(null, 0);
 		(void)dup2(pipes[1], 1);
 		(void)dup2(null, 2);
-		(void)execlp(tool, tool, "--version", (char *)NULL);
+		(void)execlp(tool, tool, "--version", (char *)nullptr);
 		_exit(127);
 	}
 	in = pipes[0];
@@ -51,7 +51,7 @@ static unsigned version_of(const char *tool)
 		n = read(in, text, sizeof(text) - 1);
 	if (n <= 0)
 		(void)kill(pid, SIGKILL);
-	(void)waitpid(pid, NULL, 0);
+	(void)waitpid(pid, nullptr, 0);
 	p += strcspn(p, "0123456789");
 	return sscanf(p, "%u.%u", &major, &minor) == 2 ? major * 100 + minor : 0;
 }

@@ -49,11 +49,11 @@ static void daemon_lost(struct build *b)
 static void on_answer(void *arg, int fd, uint32_t events)
 {
 	struct build *b = arg;
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
 	loop_remove(take_ptr(b->answer));
-	if (client_receive(&b->daemon, clock_mono_ns() + ANSWER_NS, &reply, NULL, &e) < 0) {
+	if (client_receive(&b->daemon, clock_mono_ns() + ANSWER_NS, &reply, nullptr, &e) < 0) {
 		daemon_lost(b);
 		return;
 	}
@@ -71,7 +71,7 @@ static void look(void *arg)
 		daemon_lost(b);
 	if (b->daemon.fd < 0 && client_open_path(&b->daemon, b->control, &e) < 0)
 		return;
-	if (client_send(&b->daemon, "Nodes", NULL, false, &e) < 0) {
+	if (client_send(&b->daemon, "Nodes", nullptr, false, &e) < 0) {
 		daemon_lost(b);
 		return;
 	}
@@ -82,10 +82,10 @@ static void look(void *arg)
 /* The first look is waited for, so that the first recipes have a choice. */
 static void look_first(struct build *b)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
-	if (client_ask(b->control, "Nodes", NULL, FIRST_SECONDS, &reply, &e) == 0) {
+	if (client_ask(b->control, "Nodes", nullptr, FIRST_SECONDS, &reply, &e) == 0) {
 		make_nodes_update(&b->nodes, reply, clock_mono_ns());
 		return;
 	}
@@ -107,7 +107,7 @@ static void look_first(struct build *b)
 		if (null > 0)
 			(void)close(null);
 	}
-	(void)sigprocmask(SIG_SETMASK, mask, NULL);
+	(void)sigprocmask(SIG_SETMASK, mask, nullptr);
 	make_jobs_inherit(&b->tokens);
 	_exit(cli_exec(argv));
 }
@@ -128,7 +128,7 @@ static void on_signal(void *arg, int fd, uint32_t events)
 	if (info.ssi_code > 0 && info.ssi_signo == SIGHUP && getsid(0) == getpid())
 		(void)kill(0, SIGHUP); /* a terminal that has gone tells only the leader of its session */
 	else if (info.ssi_code <= 0)
-		(void)pidfd_send_signal(b->tool, (int)info.ssi_signo, NULL, 0);
+		(void)pidfd_send_signal(b->tool, (int)info.ssi_signo, nullptr, 0);
 }
 
 static int begin(struct build *b, char **argv, const char *name, pid_t *ret, struct err *e)
@@ -157,7 +157,7 @@ static int begin(struct build *b, char **argv, const char *name, pid_t *ret, str
 		(void)setrlimit(RLIMIT_NOFILE, &files);
 	}
 	fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
-	b->tool_watch = b->tool < 0 ? NULL : loop_add_fd(b->loop, b->tool, EPOLLIN, on_tool, b);
+	b->tool_watch = b->tool < 0 ? nullptr : loop_add_fd(b->loop, b->tool, EPOLLIN, on_tool, b);
 	if (!b->tool_watch || fd < 0 || !loop_add_fd(b->loop, listening, EPOLLIN, make_accept_recipe, b) ||
 	    !loop_add_fd(b->loop, fd, EPOLLIN, on_signal, b) ||
 	    !loop_add_timer(b->loop, clock_mono_ns() + MAKE_LOOK_NS, look, b)) {
@@ -268,7 +268,7 @@ static void build_release(struct build *b)
 	make_nodes_release(&b->nodes);
 }
 
-/* An option of ours among the arguments of make, which would answer with all that it knows; NULL: there is none.
+/* An option of ours among the arguments of make, which would answer with all that it knows; nullptr: there is none.
  * --quiet is one of make, too. */
 static const char *misplaced(const struct cli *cx)
 {
@@ -280,7 +280,7 @@ static const char *misplaced(const struct cli *cx)
 			    ((*w)[2 + n] == '=' || !(*w)[2 + n]))
 				return o->name;
 		}
-	return NULL;
+	return nullptr;
 }
 
 /* Is this make one of a build whose recipes are placed already? */
@@ -311,7 +311,7 @@ int verb_make(struct cli *cx)
 {
 	const char *tool = cli_given(cx, "tool") ? cli_value(cx, "tool") : "make";
 	_cleanup_(build_release) struct build b = {.cx = cx, .daemon = CLIENT_INIT, .tokens = MAKE_JOBS_INIT};
-	_cleanup_free_ char **argv = NULL;
+	_cleanup_free_ char **argv = nullptr;
 	struct err e = {0}, here = {0};
 	char name[64];
 	int status = W_EXITCODE(CLI_SELF, 0);

@@ -147,7 +147,7 @@ void make_accept_recipe(void *arg, int fd, uint32_t events); /* for the loop; ar
 void make_forget_recipes(struct build *b);
 
 /* tool.c */
-/* Settles how many commands the tool may run. The caller frees the list, but not its words. NULL: out of memory. */
+/* Settles how many commands the tool may run. The caller frees the list, but not its words. nullptr: out of memory. */
 char **make_tool_argv(struct build *b, const char *tool);
 /* Sets what makes the tool load the library, and the library find the socket `name`. */
 int make_tool_environment(const char *library, const char *name, struct err *e) _must_check_;

@@ -55,7 +55,7 @@ void make_nodes_forget(struct make_nodes *all)
 	}
 }
 
-/* Another node than this; new ones are added. NULL: there are too many. */
+/* Another node than this; new ones are added. nullptr: there are too many. */
 static struct make_node *find(struct make_nodes *all, const char *name)
 {
 	struct make_node *list;
@@ -64,10 +64,10 @@ static struct make_node *find(struct make_nodes *all, const char *name)
 		if (!strcmp(all->list[i].name, name))
 			return &all->list[i];
 	if (all->n >= MAKE_NODES_MAX || strlen(name) >= sizeof(list->name))
-		return NULL;
+		return nullptr;
 	list = realloc(all->list, (all->n + 1) * sizeof(*list));
 	if (!list)
-		return NULL;
+		return nullptr;
 	all->list = list;
 	list += all->n++;
 	*list = (struct make_node){0};

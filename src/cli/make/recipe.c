@@ -134,7 +134,7 @@ static void disown_output(const struct recipe *r, const char *why, size_t said, 
 }
 
 /* The named pipe of the jobserver is this node's. A make there would warn of it, and one before 4.4 would end at once;
- * gcc -flto starts one. The environment without it, in one block; NULL: out of memory. */
+ * gcc -flto starts one. The environment without it, in one block; nullptr: out of memory. */
 static char **without_jobserver(void)
 {
 	size_t n = 0, bytes = 0;
@@ -143,7 +143,7 @@ static char **without_jobserver(void)
 	while (environ[n])
 		bytes += strlen(environ[n++]) + 1;
 	env = calloc(1, (n + 1) * sizeof(*env) + bytes);
-	text = env ? (char *)(env + n + 1) : NULL;
+	text = env ? (char *)(env + n + 1) : nullptr;
 	for (size_t i = 0; env && i < n; i++) {
 		env[i] = text;
 		text = stpcpy(text, environ[i]) + 1;
@@ -290,13 +290,13 @@ static int run_there(struct recipe *r, bool *here)
 		return cli_end_as(s.status);
 	case EXEC_LOST:
 		disown_output(r, e.text, said.n, ends);
-		tell(r, MAKE_FAILED, 0, NULL, e.text);
+		tell(r, MAKE_FAILED, 0, nullptr, e.text);
 		for (ended = clock_mono_ns() + LOST_NS; clock_ms_until(ended) > 0;)
-			(void)poll(NULL, 0, clock_ms_until(ended));
+			(void)poll(nullptr, 0, clock_ms_until(ended));
 		return -1;
 	case EXEC_NO_COMMAND:
 		(void)snprintf(why, sizeof(why), "%.200s cannot be executed there: %s", r->argv[0], strerror(-e.code));
-		tell(r, MAKE_FAILED, 0, NULL, e.code == -E2BIG ? "" : why);
+		tell(r, MAKE_FAILED, 0, nullptr, e.code == -E2BIG ? "" : why);
 		*here = true;
 		return -1;
 	case EXEC_HERE:
@@ -312,7 +312,7 @@ static int run_there(struct recipe *r, bool *here)
 	case EXEC_RETRY:
 		break;
 	}
-	tell(r, MAKE_FAILED, 0, NULL, e.text);
+	tell(r, MAKE_FAILED, 0, nullptr, e.text);
 	return -1;
 }
 
@@ -356,7 +356,7 @@ int verb_recipe(struct cli *cx)
 /* The node that has least to do, by the daemon; false: this one, or there is none to ask. */
 static bool ask_place(struct recipe *r, const char *at)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
 	if (client_path(at, r->at, sizeof(r->at), &e) < 0 ||
@@ -371,7 +371,7 @@ int verb_cc(struct cli *cx)
 	struct err e = {};
 	const char *set = getenv("GODWIT_CC");
 	_cleanup_free_ char *copy = strdup(set && *set ? set : "cc");
-	_cleanup_free_ char **argv = copy ? calloc((size_t)cx->argc + strlen(copy) + 2, sizeof(*argv)) : NULL;
+	_cleanup_free_ char **argv = copy ? calloc((size_t)cx->argc + strlen(copy) + 2, sizeof(*argv)) : nullptr;
 	struct recipe r = {.fd = -1, .argv = argv};
 	char *rest = copy, *w;
 	bool here = true;

@@ -278,7 +278,7 @@ bool recipe_failed_there(const struct recipe *r, int status, const char *said, c
 		}
 	}
 	while ((line = strsep(&rest, "\n")) && *line) {
-		i = (unsigned)strtoul(line, NULL, 10);
+		i = (unsigned)strtoul(line, nullptr, 10);
 		if (i < words.n) {
 			(void)snprintf(why, cap, "%.300s is not there", words.list[i]);
 			return true;

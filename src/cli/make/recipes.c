@@ -122,7 +122,7 @@ static void record(struct job *j, int status, bool again, uint64_t cpu_us)
 					     .end_ns = now,
 					     .cpu_us = cpu_us,
 					     .again = again};
-	h->n += h->list[h->n].command != NULL;
+	h->n += h->list[h->n].command != nullptr;
 }
 
 /* It runs no more where it ran. */
@@ -152,7 +152,7 @@ static void failed(struct job *j, const struct make_note *m)
 /* From here on the process is what is followed: it is about to become the command. */
 static void follow(struct job *j, pid_t pid)
 {
-	int fd = pid > 0 || sock_peer_cred(j->fd, &pid, NULL, NULL) == 0 ? pidfd_open(pid, 0) : -1;
+	int fd = pid > 0 || sock_peer_cred(j->fd, &pid, nullptr, nullptr) == 0 ? pidfd_open(pid, 0) : -1;
 
 	loop_remove(take_ptr(j->watch));
 	(void)close(take_fd(&j->fd));
@@ -209,13 +209,13 @@ static bool may_leave(struct build *b, const struct make_note *m)
 	return false;
 }
 
-/* The last of the list; fd is its own from then on. NULL: out of memory. */
+/* The last of the list; fd is its own from then on. nullptr: out of memory. */
 static struct job *job_new(struct build *b, int fd)
 {
 	struct job *j = calloc(1, sizeof(*j)), **p;
 
 	if (!j)
-		return NULL;
+		return nullptr;
 	*j = (struct job){.build = b, .fd = fd};
 	for (p = &b->jobs; *p; p = &(*p)->next)
 		;
@@ -325,11 +325,11 @@ void make_accept_recipe(void *arg, int fd, uint32_t events)
 	struct build *b = arg;
 	struct job *j;
 	uid_t uid;
-	int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	if (s < 0)
 		return;
-	j = sock_peer_cred(s, NULL, &uid, NULL) < 0 || uid != geteuid() ? NULL : job_new(b, s);
+	j = sock_peer_cred(s, nullptr, &uid, nullptr) < 0 || uid != geteuid() ? nullptr : job_new(b, s);
 	if (!j) { /* the recipe runs here, then */
 		(void)close(s);
 		return;

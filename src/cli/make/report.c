@@ -34,10 +34,10 @@ static int by_duration(const void *a, const void *b)
 	return x < y ? 1 : x > y ? -1 : 0;
 }
 
-/* The longest first; NULL: there is no memory, or nothing. Release with free(). */
+/* The longest first; nullptr: there is no memory, or nothing. Release with free(). */
 static const struct make_record **sorted(const struct make_history *h)
 {
-	const struct make_record **list = h->n ? calloc(h->n, sizeof(struct make_record *)) : NULL;
+	const struct make_record **list = h->n ? calloc(h->n, sizeof(struct make_record *)) : nullptr;
 
 	for (size_t i = 0; list && i < h->n; i++)
 		list[i] = &h->list[i];

@@ -89,13 +89,13 @@ char **make_tool_argv(struct build *b, const char *tool)
 {
 	static char parallel[16];
 	const char *base = strrchr(tool, '/');
-	bool is_make = b->is_make = strstr(base ? base + 1 : tool, "make") != NULL;
+	bool is_make = b->is_make = strstr(base ? base + 1 : tool, "make") != nullptr;
 	bool has = sets_jobs("MAKEFLAGS") || (is_make && sets_jobs("GNUMAKEFLAGS"));
 	char **argv = calloc((size_t)b->cx->argc + 3, sizeof(*argv)), words[400];
 	int most;
 
 	if (!argv)
-		return NULL;
+		return nullptr;
 	argv[0] = (char *)(uintptr_t)tool;
 	memcpy(argv + 1, b->cx->argv, (size_t)b->cx->argc * sizeof(*argv));
 	most = has ? -1 : take_jobs(argv + 1);

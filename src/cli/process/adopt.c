@@ -37,7 +37,7 @@ static unsigned mark_tree(pid_t pid, uint64_t mark, unsigned depth)
 
 static int adopt(const struct cli *cx, pid_t pid, struct err *e)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct family_mark has;
 	json_int_t mark;
 	unsigned n;

@@ -52,7 +52,7 @@ static void note_signal(int sig)
 	struct sigaction action;
 
 	if (exec_asks_for_end(sig))
-		told_to_end |= sigaction(sig, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
+		told_to_end |= sigaction(sig, nullptr, &action) == 0 && action.sa_handler != SIG_IGN;
 }
 
 bool attend_was_told_to_end(void)

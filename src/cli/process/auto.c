@@ -10,9 +10,9 @@
 
 int verb_auto(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	const char *set = cx->argc ? cx->argv[0] : NULL;
-	_cleanup_free_ char *node = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
+	const char *set = cx->argc ? cx->argv[0] : nullptr;
+	_cleanup_free_ char *node = nullptr;
 	struct err e = {0};
 
 	if (set && strcmp(set, "on") != 0 && strcmp(set, "off") != 0 && strcmp(set, "default") != 0)

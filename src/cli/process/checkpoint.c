@@ -8,8 +8,8 @@
 
 int verb_checkpoint(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	_cleanup_free_ char *why = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
+	_cleanup_free_ char *why = nullptr;
 	struct err e = {0};
 	char size[24];
 	int64_t pid;

@@ -142,7 +142,7 @@ static int add_descriptors(struct inherited *all)
 	if (!fds)
 		return -errno;
 	while (r == 0 && (e = readdir(fds)))
-		r = e->d_name[0] == '.' ? 0 : add_descriptor(all, (int)strtol(e->d_name, NULL, 10));
+		r = e->d_name[0] == '.' ? 0 : add_descriptor(all, (int)strtol(e->d_name, nullptr, 10));
 	(void)closedir(fds);
 	return r;
 }
@@ -183,7 +183,7 @@ static bool pipes_tell_all(int events)
 	if (pipe2(p, O_CLOEXEC) < 0)
 		return false;
 	watch = add_watch(events, p[0], IN_ACCESS | IN_ONESHOT);
-	told = watch >= 0 && write(p[1], "", 1) == 1 && splice(p[0], NULL, null, NULL, 1, 0) == 1 &&
+	told = watch >= 0 && write(p[1], "", 1) == 1 && splice(p[0], nullptr, null, nullptr, 1, 0) == 1 &&
 	       inotify_rm_watch(events, watch) < 0;
 	(void)close(p[0]);
 	(void)close(p[1]);
@@ -307,16 +307,16 @@ static bool has_changed(const struct descriptor *d, off_t *ret_size)
 	       st.st_mtim.tv_nsec != d->st.st_mtim.tv_nsec;
 }
 
-/* Decides what becomes of a file that the command can write. Returns why there can be no other try, or NULL. */
+/* Decides what becomes of a file that the command can write. Returns why there can be no other try, or nullptr. */
 static const char *judge_output(struct descriptor *d)
 {
 	off_t size;
 
 	if (!has_changed(d, &size))
-		return NULL;
+		return nullptr;
 	d->change = FILE_KEPT;
 	if (d->may_repeat || cut_output_is_needless(d->fd, d->st.st_size))
-		return NULL;
+		return nullptr;
 	if (d->appends)
 		return "has been appended to";
 	if (d->at != d->st.st_size || size <= d->st.st_size)
@@ -324,7 +324,7 @@ static const char *judge_output(struct descriptor *d)
 	if (writers_any(d->others))
 		return "has been written to, perhaps also by another process";
 	d->change = FILE_OURS;
-	return NULL;
+	return nullptr;
 }
 
 static bool is_journal(int fd)
@@ -335,7 +335,7 @@ static bool is_journal(int fd)
 	       peer.sun_family == AF_UNIX && strstr(peer.sun_path, "/systemd/journal");
 }
 
-/* Returns why the output of a second try would be wrong, or NULL. */
+/* Returns why the output of a second try would be wrong, or nullptr. */
 static const char *output_obstacle(struct descriptor *d)
 {
 	if (d->writer == d)
@@ -344,29 +344,29 @@ static const char *output_obstacle(struct descriptor *d)
 		return d->use == USE_SEEN ? "has been written to" : "may have been written to";
 	if (d->kind == KIND_SOCKET && d->fd == STDOUT_FILENO && !d->may_repeat && !is_journal(d->fd))
 		return "may have been written to";
-	return NULL;
+	return nullptr;
 }
 
-/* Returns why a second try would not find the input that this one found, or NULL. A file that another process has only
- * extended lacks nothing. */
+/* Returns why a second try would not find the input that this one found, or nullptr. A file that another process has
+ * only extended lacks nothing. */
 static const char *input_obstacle(const struct descriptor *d)
 {
 	off_t size;
 
 	if (!d->reads)
-		return NULL;
+		return nullptr;
 	if (d->kind == KIND_FILE) {
 		bool lacks_nothing = !has_changed(d, &size) || !d->st.st_size || (!d->writer && size > d->st.st_size);
 
-		return lacks_nothing || (d->may_repeat && d->writes) ? NULL : "has been changed";
+		return lacks_nothing || (d->may_repeat && d->writes) ? nullptr : "has been changed";
 	}
 	if (d->kind == KIND_PLACE)
-		return d->writes ? "may have been changed" : NULL;
+		return d->writes ? "may have been changed" : nullptr;
 	if (d->use == USE_SEEN)
 		return "has been read from, and a second try would get only the rest; give it a file instead";
 	if (d->use == USE_UNKNOWN)
 		return "may have been read from, and a second try would get only the rest; give it a file or /dev/null";
-	return NULL;
+	return nullptr;
 }
 
 static bool is_standard_error(const struct inherited *all, const struct descriptor *of)

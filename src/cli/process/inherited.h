@@ -16,9 +16,9 @@ struct inherited;
 /* Notes how they are, just before a try. may_repeat: standard output and error are left as they are. -errno with e: no
  * second try will be possible. */
 int inherited_note(bool may_repeat, struct inherited **ret, struct err *e) _must_check_;
-/* -errno with e: it is certain already that inherited_put_back() will refuse. NULL is legal. */
+/* -errno with e: it is certain already that inherited_put_back() will refuse. nullptr is legal. */
 int inherited_foresee(const struct inherited *all, struct err *e) _must_check_;
-void inherited_free(struct inherited **all); /* of NULL is legal */
+void inherited_free(struct inherited **all); /* of nullptr is legal */
 /* While the try runs: whenever this descriptor (-1: none) is readable, inherited_look() is to be called. */
 int inherited_events(const struct inherited *all);
 void inherited_look(void *all);

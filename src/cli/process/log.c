@@ -18,7 +18,7 @@
 
 static void print(const json_t *event, bool json)
 {
-	_cleanup_free_ char *text = json ? NULL : event_text(event);
+	_cleanup_free_ char *text = json ? nullptr : event_text(event);
 	char at[32], program[64];
 
 	if (json) {
@@ -59,12 +59,12 @@ int verb_log(struct cli *cx)
 	bool follow = cli_given(cx, "follow"), more = true, any = false;
 	uint64_t deadline = clock_mono_ns() + LOG_SECONDS * NSEC_PER_SEC;
 	struct err e = {0};
-	_cleanup_json_ json_t *p = NULL;
+	_cleanup_json_ json_t *p = nullptr;
 
 	if (params(cx, &p, &e) < 0 || feed_open(&feed, cx->at, take_ptr(p), follow, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
-		_cleanup_json_ json_t *events = NULL;
+		_cleanup_json_ json_t *events = nullptr;
 		const json_t *event;
 		size_t i;
 

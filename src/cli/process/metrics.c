@@ -6,10 +6,10 @@
 
 int verb_metrics(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 
-	if (client_ask(cx->at, "Metrics", NULL, 5, &reply, &e) < 0)
+	if (client_ask(cx->at, "Metrics", nullptr, 5, &reply, &e) < 0)
 		return cli_fail(&e);
 	(void)fputs(out_str(reply, "text"), stdout);
 	return CLI_OK;

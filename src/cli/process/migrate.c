@@ -55,7 +55,7 @@ static int ask(const struct cli *cx, json_t *params, json_t **ret, struct err *e
 		r = client_send(&c, "Migrate", json_incref(owned), true, e);
 	while (r == 0 && more) {
 		json_decref(*ret);
-		*ret = NULL;
+		*ret = nullptr;
 		r = client_receive(&c, clock_mono_ns() + MIGRATE_SECONDS * NSEC_PER_SEC, ret, &more, e);
 		if (r < 0 || !more || told)
 			continue;
@@ -69,7 +69,7 @@ static int ask(const struct cli *cx, json_t *params, json_t **ret, struct err *e
 
 int verb_migrate(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	bool dry = cli_given(cx, "dry-run");
 	struct err e = {0};
 	int64_t pid;

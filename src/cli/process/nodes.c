@@ -100,8 +100,8 @@ static int compare(const void *a, const void *b)
 int verb_nodes(struct cli *cx)
 {
 	_cleanup_(out_table_release) struct out_table t = {.columns = columns, .n = ARRAY_SIZE(columns)};
-	_cleanup_json_ json_t *view = NULL, *reply = NULL;
-	_cleanup_free_ const json_t **sorted = NULL;
+	_cleanup_json_ json_t *view = nullptr, *reply = nullptr;
+	_cleanup_free_ const json_t **sorted = nullptr;
 	bool json = cli_given(cx, "json");
 	struct err e = {0};
 	const json_t *list;
@@ -109,8 +109,8 @@ int verb_nodes(struct cli *cx)
 
 	/* The view may be a second old, so the rows are asked for after it. A daemon whose name service hangs has none.
 	 */
-	if ((!json && client_ask(cx->at, "Cluster", NULL, 5, &view, &e) < 0 && e.reason != REASON_BUSY) ||
-	    client_ask(cx->at, "Nodes", NULL, 5, &reply, &e) < 0)
+	if ((!json && client_ask(cx->at, "Cluster", nullptr, 5, &view, &e) < 0 && e.reason != REASON_BUSY) ||
+	    client_ask(cx->at, "Nodes", nullptr, 5, &reply, &e) < 0)
 		return cli_fail(&e);
 	if (json) {
 		out_json(reply);

@@ -17,11 +17,11 @@
 json_t *nproc_ask(const char *at)
 {
 	struct err e = {0};
-	json_t *reply = NULL;
+	json_t *reply = nullptr;
 	cpu_set_t set;
 	int here;
 
-	if (client_ask(at, "Processors", NULL, ASK_SECONDS, &reply, &e) == 0)
+	if (client_ask(at, "Processors", nullptr, ASK_SECONDS, &reply, &e) == 0)
 		return reply;
 	(void)fprintf(stderr, "godwit: %s; only this machine's processors count\n", e.text);
 	here = sched_getaffinity(0, sizeof(set), &set) == 0 ? CPU_COUNT(&set) : (int)sysconf(_SC_NPROCESSORS_ONLN);

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 /* The reply of the method Processors, which the caller owns. If the daemon does not give one, that is said on standard
- * error, and only this machine counts. NULL: out of memory. */
+ * error, and only this machine counts. nullptr: out of memory. */
 json_t *nproc_ask(const char *at);
 
 #endif

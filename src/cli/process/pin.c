@@ -10,7 +10,7 @@ static int ask_each(struct cli *cx, int first, const char *method, const char *n
 	int code = CLI_OK;
 
 	for (int i = first; i < cx->argc; i++) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = nullptr;
 		struct err e = {0};
 		int64_t pid;
 

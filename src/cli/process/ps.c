@@ -127,7 +127,7 @@ static void add_ended(struct out_table *t, const json_t *e)
 static int ps_ended(struct cli *cx)
 {
 	_cleanup_(out_table_release) struct out_table t = {.columns = ended_columns, .n = ARRAY_SIZE(ended_columns)};
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	const json_t *event;
 	size_t i;
@@ -148,7 +148,7 @@ static int ps_ended(struct cli *cx)
 int verb_ps(struct cli *cx)
 {
 	bool cluster = cli_given(cx, "cluster");
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	const json_t *missing;
 	size_t i;

@@ -72,7 +72,7 @@ void report_print(FILE *f, const json_t *event)
 	(void)fprintf(f, "  try next    %s\n", advice);
 }
 
-/* NULL with e. */
+/* nullptr with e. */
 static json_t *last_event(const char *at, pid_t pid, uint64_t since_us, struct err *e)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
@@ -81,15 +81,15 @@ static json_t *last_event(const char *at, pid_t pid, uint64_t since_us, struct e
 	if (client_open(&c, at, e) < 0 ||
 	    client_send(&c, "History", json_pack("{s:i, s:I}", "pid", pid, "since_us", (json_int_t)since_us), true, e) <
 		0)
-		return NULL;
+		return nullptr;
 	for (;;) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = nullptr;
 		json_t *event;
 		size_t i;
 
-		if (client_receive(&c, deadline, &reply, NULL, e) < 0) {
+		if (client_receive(&c, deadline, &reply, nullptr, e) < 0) {
 			(void)err_set(e, -ENODATA, "the node's history lacks the command's end; see [history] size");
-			return NULL;
+			return nullptr;
 		}
 		json_array_foreach(json_object_get(reply, "events"), i, event)
 		{

@@ -64,26 +64,26 @@ static int look(const json_t *events, pid_t pid, json_t **ret)
 	return known;
 }
 
-/* The event of a loss in the command's family from since_us on, or NULL. Waits, as the daemon hears of an end a moment
- * later than the parent does. Sets e if that cannot be found out. */
+/* The event of a loss in the command's family from since_us on, or nullptr. Waits, as the daemon hears of an end a
+ * moment later than the parent does. Sets e if that cannot be found out. */
 static json_t *lost_since(struct cli *cx, pid_t pid, uint64_t since_us, struct err *e)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
 	uint64_t deadline = clock_mono_ns() + WORD_NS;
-	json_t *lost = NULL;
+	json_t *lost = nullptr;
 	int known = -1;
 
 	if (client_open(&c, cx->at, e) < 0 ||
 	    client_send(&c, "History", json_pack("{s:I, s:b}", "since_us", (json_int_t)since_us, "ended", 1), true, e) <
 		0)
-		return NULL;
+		return nullptr;
 	while (known < 0) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = nullptr;
 
-		if (client_receive(&c, deadline, &reply, NULL, &(struct err){}) < 0) {
+		if (client_receive(&c, deadline, &reply, nullptr, &(struct err){}) < 0) {
 			(void)err_set(e, -ENODATA,
 				      "the node's history does not say how it has ended; see [history] size");
-			return NULL;
+			return nullptr;
 		}
 		known = look(json_object_get(reply, "events"), pid, &lost);
 	}
@@ -102,7 +102,7 @@ static pid_t end_rest(void)
 		while ((pid = proc_next_child(children))) {
 			if (exec_is_broker(pid))
 				continue;
-			if (waitpid(pid, NULL, WNOHANG | __WALL) == 0) {
+			if (waitpid(pid, nullptr, WNOHANG | __WALL) == 0) {
 				unfinished_note(getpid(), pid);
 				(void)kill(pid, SIGKILL);
 			}
@@ -110,7 +110,7 @@ static pid_t end_rest(void)
 		}
 		if (!last || clock_mono_ns() > deadline)
 			return last;
-		(void)poll(NULL, 0, END_LOOK_MS);
+		(void)poll(nullptr, 0, END_LOOK_MS);
 	}
 }
 
@@ -119,7 +119,7 @@ struct attempt {
 	int status; /* of wait(2) */
 	bool begun; /* the command was executed */
 	pid_t before; /* the try that was lost; 0: this is the first */
-	struct inherited *inherited; /* NULL: `unnoted` says why not */
+	struct inherited *inherited; /* nullptr: `unnoted` says why not */
 	struct err unnoted;
 };
 
@@ -138,13 +138,13 @@ static pid_t fork_attended(int *ret_status, bool addressed, struct inherited *in
 	int r;
 
 	attend_begin(&old);
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	pid = fork();
 	if (pid == 0)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* the one signal that cannot be passed on */
 	r = pid < 0 ? -errno : pid > 0 ? attend(pid, addressed, watch, ret_status) : 0;
 	(void)signal(SIGCHLD, callers);
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	(void)sigprocmask(SIG_SETMASK, &old, nullptr);
 	return r < 0 ? r : pid;
 }
 
@@ -252,7 +252,7 @@ static void fail_own_readers(void)
 	for (int i = 0; i < LAST_WORDS_LOOKS && proc_fd_type(getpid(), STDERR_FILENO) == S_IFIFO &&
 			ioctl(STDERR_FILENO, FIONREAD, &unread) == 0 && unread;
 	     i++)
-		(void)poll(NULL, 0, END_LOOK_MS);
+		(void)poll(nullptr, 0, END_LOOK_MS);
 	(void)readers_kill_with(&(pid_t){getpid()}, 1);
 }
 
@@ -287,10 +287,10 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 		own_files_watch();
 	(void)prctl(PR_SET_CHILD_SUBREAPER, again > 0);
 	(void)sigaction(LOSS_SIGNAL, &(struct sigaction){.sa_sigaction = on_loss, .sa_flags = SA_SIGINFO | SA_RESTART},
-			NULL);
+			nullptr);
 	for (unsigned n = 1;; n++) {
 		uint64_t real_ns = clock_real_ns(), mono_ns = clock_mono_ns();
-		_cleanup_json_ json_t *lost = NULL;
+		_cleanup_json_ json_t *lost = nullptr;
 		_cleanup_(attempt_release) struct attempt t = {.before = before};
 		struct err unknown = {};
 		bool was_lost;
@@ -334,7 +334,7 @@ int retry_until_done(struct cli *cx, unsigned again, retry_begin_fn begin)
 
 	if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) < 0)
 		return try_in_turn(cx, again, begin);
-	pid = fork_attended(&status, false, NULL);
+	pid = fork_attended(&status, false, nullptr);
 	if (pid == 0)
 		_exit(try_in_turn(cx, again, begin));
 	if (pid > 0)

@@ -101,7 +101,7 @@ static void take_mark(const json_t *reply)
 /* Becomes the command. Returns only when that fails, with the exit code. */
 static int begin(struct cli *cx, pid_t lost, int pid_fd)
 {
-	_cleanup_json_ json_t *reply = NULL, *params = NULL;
+	_cleanup_json_ json_t *reply = nullptr, *params = nullptr;
 	uint64_t patience = 0;
 	struct err e = {0};
 	int r;

@@ -23,8 +23,8 @@ static constexpr size_t PARALLEL_MAX = 4 << 20; /* GNU parallel is a script of a
 static int set_and_tell(const struct variables *v, enum variables_kind kind, unsigned cpus, const char *purpose,
 			struct err *e)
 {
-	_cleanup_free_ char *set = NULL;
-	_cleanup_free_ char *kept = NULL;
+	_cleanup_free_ char *set = nullptr;
+	_cleanup_free_ char *kept = nullptr;
 	size_t sizes[2];
 	FILE *to_set = open_memstream(&set, &sizes[0]), *to_kept = open_memstream(&kept, &sizes[1]);
 	int r = to_set && to_kept ? variables_set(v, kind, cpus, to_set, to_kept) : -ENOMEM;

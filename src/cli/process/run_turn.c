@@ -70,7 +70,7 @@ static void add_pipe(json_t *params, const char *name, int fd)
 int run_turn_params(const struct cli *cx, json_t *params, struct err *e)
 {
 	bool queues = cli_given(cx, "queue") || cli_given(cx, "cpus"), now = cli_given(cx, "now");
-	_cleanup_free_ char *directory = getcwd(NULL, 0);
+	_cleanup_free_ char *directory = getcwd(nullptr, 0);
 	uint64_t memory = 0;
 	double cpus = 1;
 
@@ -158,7 +158,7 @@ int run_turn_await(const struct cli *cx, json_t *params, json_t **ret, struct er
 			(void)fprintf(stderr, "godwit: %s; the job waits for it (--now never waits)\n", e->text);
 		w.told |= r < 0;
 		if (r < 0)
-			(void)poll(NULL, 0, PAUSE_MS + getpid() % PAUSE_MS);
+			(void)poll(nullptr, 0, PAUSE_MS + getpid() % PAUSE_MS);
 		*e = (struct err){0};
 		(void)json_object_set_new(params, "since_us", json_integer((json_int_t)(since / NSEC_PER_USEC)));
 	}

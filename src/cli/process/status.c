@@ -28,7 +28,7 @@ static bool is_well(const char *state)
 
 static const char *state_words(const char *state)
 {
-	return !strcmp(state, "key") ? "has another key" : !strcmp(state, "version") ? "has another version" : NULL;
+	return !strcmp(state, "key") ? "has another key" : !strcmp(state, "version") ? "has another version" : nullptr;
 }
 
 static void print_self(const json_t *node)
@@ -92,7 +92,7 @@ static size_t print_programs(const json_t *processes, const char *self)
 	mine = 0;
 	json_array_foreach(processes, i, p)
 	{
-		_cleanup_free_ char *command = NULL, *node = NULL;
+		_cleanup_free_ char *command = nullptr, *node = nullptr;
 
 		if (out_num(p, "uid") != (double)getuid() || !strcmp(out_str(p, "state"), "guest") ||
 		    mine++ >= PROGRAMS_SHOWN)
@@ -122,15 +122,15 @@ static void print_next(bool single, size_t others, size_t programs)
 
 int verb_status(struct cli *cx)
 {
-	_cleanup_json_ json_t *nodes = NULL, *programs = NULL;
+	_cleanup_json_ json_t *nodes = nullptr, *programs = nullptr;
 	const json_t *list, *node;
 	size_t others, mine, i;
 	bool single = false;
 	struct err e = {0};
 	int code;
 
-	if (client_ask(cx->at, "Nodes", NULL, ASK_SECONDS, &nodes, &e) < 0 ||
-	    client_ask(cx->at, "Processes", NULL, ASK_SECONDS, &programs, &e) < 0) {
+	if (client_ask(cx->at, "Nodes", nullptr, ASK_SECONDS, &nodes, &e) < 0 ||
+	    client_ask(cx->at, "Processes", nullptr, ASK_SECONDS, &programs, &e) < 0) {
 		code = cli_fail(&e);
 		(void)puts("Next: \"sudo systemctl start godwitd\"; or, to try Godwit on this machine alone, \"sudo "
 			   "godwit\nsandbox up 3\"\n\"godwit help\" lists all verbs");

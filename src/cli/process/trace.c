@@ -22,7 +22,7 @@ int verb_trace(struct cli *cx)
 	    client_send(&c, "Trace", json_pack("{s:I, s:b}", "pid", (json_int_t)pid, "all", all), true, &e) < 0)
 		return cli_fail(&e);
 	while (more) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = nullptr;
 
 		/* a process may make no call for days; the daemon tells when it ends, and an interrupt ends the wait */
 		if (client_receive(&c, UINT64_MAX, &reply, &more, &e) < 0) {

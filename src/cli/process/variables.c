@@ -20,7 +20,7 @@ static const char variables_built_in[] = {
 struct variables_row {
 	enum variables_kind kind;
 	char *name; /* or the pattern */
-	const char *value; /* behind the name, in the same memory; NULL for a pattern */
+	const char *value; /* behind the name, in the same memory; nullptr for a pattern */
 };
 
 static const char *const kinds[] = {
@@ -71,7 +71,7 @@ static int add_line(struct variables *v, const char *line, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	v->rows = rows;
 	rows[v->n] = (struct variables_row){(enum variables_kind)kind, strdup(line + n + strspn(line + n, BLANKS)),
-					    NULL};
+					    nullptr};
 	if (!rows[v->n].name)
 		return err_set(e, -ENOMEM, "out of memory");
 	v->n++;
@@ -95,7 +95,7 @@ int variables_load(struct variables *ret, struct err *e)
 {
 	const char *named = getenv("GODWIT_VARIABLES"), *path = named && *named ? named : VARIABLES_FILE;
 	_cleanup_free_ char *own = strdup(variables_built_in);
-	_cleanup_free_ char *added = NULL;
+	_cleanup_free_ char *added = nullptr;
 	int r;
 
 	*ret = (struct variables){0};
@@ -135,12 +135,12 @@ void variables_change(struct variables *v, const char *pattern, const char *valu
 
 char *variables_fill_in(const char *value, unsigned cpus)
 {
-	char *text = NULL;
+	char *text = nullptr;
 	size_t size;
 	FILE *f = open_memstream(&text, &size);
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	for (const char *at; (at = strstr(value, CPUS)); value = at + strlen(CPUS))
 		(void)fprintf(f, "%.*s%u", (int)(at - value), value, cpus);
 	(void)fputs(value, f);
@@ -163,7 +163,7 @@ int variables_set(const struct variables *v, enum variables_kind kind, unsigned 
 {
 	for (size_t i = 0; i < v->n; i++) {
 		const struct variables_row *row = &v->rows[i];
-		_cleanup_free_ char *value = NULL;
+		_cleanup_free_ char *value = nullptr;
 
 		if (row->kind != kind || !*row->value || variables_value(v, kind, row->name) != row->value)
 			continue;

@@ -6,7 +6,7 @@
 
 int verb_where(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	struct err e = {0};
 	int64_t pid;
 

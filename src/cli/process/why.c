@@ -125,8 +125,8 @@ static void print_last_home(const json_t *reply)
 /* What became of a process that is not there any more. False: nobody knows of one. */
 static bool why_ended(struct cli *cx, int64_t pid)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	_cleanup_free_ char *command = NULL, *text = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
+	_cleanup_free_ char *command = nullptr, *text = nullptr;
 	char at[32], ran[40];
 	const json_t *event;
 	struct err e = {0};
@@ -149,7 +149,7 @@ static bool why_ended(struct cli *cx, int64_t pid)
 
 int verb_why(struct cli *cx)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	const json_t *reasons, *reason;
 	struct err e = {0};
 	int64_t pid;

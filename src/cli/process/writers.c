@@ -72,7 +72,7 @@ static void add_holder(struct holders *all, pid_t pid)
 	char tracer[16];
 
 	if (all->n == HOLDERS_MAX || proc_read_stat(pid, &st) < 0 || proc_read_io(pid, &io) < 0 ||
-	    proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10) ||
+	    proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, nullptr, 10) ||
 	    has_hidden_child(pid))
 		all->unclear = true;
 	else
@@ -89,7 +89,7 @@ static void look_at_process(const struct writers *w, pid_t pid, struct holders *
 	if (!fds)
 		return;
 	while ((e = readdir(fds))) {
-		int fd = (int)strtol(e->d_name, NULL, 10);
+		int fd = (int)strtol(e->d_name, nullptr, 10);
 
 		if (e->d_name[0] == '.' || !is_same_file(w, dirfd(fds), e->d_name))
 			continue;
@@ -109,7 +109,7 @@ static void find_holders(const struct writers *w, struct holders *ret)
 	if (!all)
 		return;
 	while ((e = readdir(all))) {
-		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(e->d_name, nullptr, 10);
 
 		if (pid > 0)
 			look_at_process(w, pid, ret);
@@ -123,7 +123,7 @@ struct writers *writers_watch(int fd)
 
 	if (!w || fstat(fd, &w->file) < 0) {
 		free(w);
-		return NULL;
+		return nullptr;
 	}
 	w->fd = fd;
 	find_holders(w, &w->before);

@@ -8,9 +8,9 @@
 
 struct writers;
 
-/* Watches the regular file from now on. The descriptor stays the caller's, and open. NULL: that cannot be done. */
+/* Watches the regular file from now on. The descriptor stays the caller's, and open. nullptr: that cannot be done. */
 struct writers *writers_watch(int fd);
-bool writers_any(struct writers *w); /* once the children have ended; true for NULL */
-void writers_free(struct writers *w); /* NULL is legal */
+bool writers_any(struct writers *w); /* once the children have ended; true for nullptr */
+void writers_free(struct writers *w); /* nullptr is legal */
 
 #endif

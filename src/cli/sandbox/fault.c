@@ -17,10 +17,10 @@
 
 #define KILL_SECONDS 10
 
-/* Opens the sandbox and finds the node. NULL: *e is set. */
+/* Opens the sandbox and finds the node. nullptr: *e is set. */
 static struct sandbox_node *open_node(struct sandbox *s, struct cli *cx, const char *name, struct err *e)
 {
-	return sandbox_open(s, cli_value(cx, "name"), e) < 0 ? NULL : sandbox_find(s, name, e);
+	return sandbox_open(s, cli_value(cx, "name"), e) < 0 ? nullptr : sandbox_find(s, name, e);
 }
 
 static int loss(struct cli *cx, const struct sandbox *s, const struct sandbox_node *node, struct err *e)
@@ -46,7 +46,7 @@ int verb_sandbox_net(struct cli *cx)
 		(void)err_set(&e, -EINVAL, "net: \"%.40s\" is none of loss, cut, heal", what);
 	else if (cx->argc == 3 && *what != 'l')
 		(void)err_set(&e, -EINVAL, "net %s: \"%.40s\" is too much", what, cx->argv[2]);
-	node = e.code ? NULL : open_node(&s, cx, cx->argv[1], &e);
+	node = e.code ? nullptr : open_node(&s, cx, cx->argv[1], &e);
 	if (!node)
 		return cli_fail(&e);
 	if (*what == 'l') {
@@ -79,7 +79,7 @@ int verb_sandbox_cpu(struct cli *cx)
 	if (!cgroup_has(&cg, CGROUP_CPU))
 		(void)err_set(&e, -ENOTSUP, "there is no cgroup controller for processor time");
 	else
-		may_fail(cgroup_set_cpus(&cg, s.group, node->name, NULL, cpus, &e)); /* e tells */
+		may_fail(cgroup_set_cpus(&cg, s.group, node->name, nullptr, cpus, &e)); /* e tells */
 	return e.code ? cli_fail(&e) : CLI_OK;
 }
 
@@ -126,7 +126,7 @@ static pid_t find_child(const struct sandbox_node *node, const char *comm)
 	const struct dirent *entry;
 
 	while (d && (entry = readdir(d))) {
-		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(entry->d_name, nullptr, 10);
 		struct proc_stat stat;
 
 		if (pid > 1 && proc_read_stat(pid, &stat) == 0 && stat.ppid == node->init && stat.state != 'Z' &&
@@ -145,7 +145,7 @@ static int kill_node(const struct sandbox *s, const struct sandbox_node *node, s
 	if (kill(node->init, SIGKILL) < 0 && errno != ESRCH)
 		return err_set(e, -errno, "cannot kill %s: %s", node->name, strerror(errno));
 	if (cgroup_has(&cg, CGROUP_FREEZER))
-		may_fail(cgroup_freeze(&cg, s->group, node->name, false, NULL));
+		may_fail(cgroup_freeze(&cg, s->group, node->name, false, nullptr));
 	return sandbox_kill_processes(s, node->name, clock_mono_ns() + KILL_SECONDS * NSEC_PER_SEC, e);
 }
 

@@ -96,9 +96,9 @@ static int make_tree(int state_fd, struct err *e)
 	char source[64];
 	int r;
 
-	if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+	if (mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) < 0)
 		return err_set(e, -errno, "cannot make the mounts private: %s", strerror(errno));
-	r = mount_here("proc", "/proc", NULL, MS_NOSUID | MS_NODEV | MS_NOEXEC, e);
+	r = mount_here("proc", "/proc", nullptr, MS_NOSUID | MS_NODEV | MS_NOEXEC, e);
 	if (r == 0)
 		r = mount_here("tmpfs", "/run", "mode=755", MS_NOSUID | MS_NODEV, e);
 	if (r == 0 && access("/dev/shm", F_OK) == 0)
@@ -110,7 +110,7 @@ static int make_tree(int state_fd, struct err *e)
 		return err_set(e, -errno, "cannot make directories in /run: %s", strerror(errno));
 	(void)umask(022);
 	(void)snprintf(source, sizeof(source), "/proc/self/fd/%d", state_fd);
-	if (mount(source, SANDBOX_STATE_DIR, NULL, MS_BIND, NULL) < 0)
+	if (mount(source, SANDBOX_STATE_DIR, nullptr, MS_BIND, nullptr) < 0)
 		return err_set(e, -errno, "cannot mount the state directory: %s", strerror(errno));
 	return write_config(e);
 }
@@ -120,7 +120,7 @@ static void start_child(struct node_init *in, struct child *c, char *const argv[
 	pid_t pid = fork();
 
 	if (pid == 0) {
-		(void)sigprocmask(SIG_SETMASK, &in->old_mask, NULL);
+		(void)sigprocmask(SIG_SETMASK, &in->old_mask, nullptr);
 		may_fail(sandbox_take_score(0));
 		if (pass_fd >= 0)
 			(void)fcntl(pass_fd, F_SETFD, 0);
@@ -138,7 +138,7 @@ static void start_launcher(struct node_init *in)
 {
 	/* Root on a node is root on the machine, so nothing is given away. */
 	char arg_exec[] = "--exec", arg_all[] = "all", arg_tree[] = "--tree", tree[] = SANDBOX_TREE;
-	char *const argv[] = {(char *)in->launcher.name, arg_exec, arg_all, arg_tree, tree, NULL};
+	char *const argv[] = {(char *)in->launcher.name, arg_exec, arg_all, arg_tree, tree, nullptr};
 
 	start_child(in, &in->launcher, argv, -1);
 }
@@ -171,7 +171,7 @@ static void start_daemon(struct node_init *in)
 		argv[n++] = (char *)"--memory";
 		argv[n++] = (char *)bytes;
 	}
-	argv[n] = NULL;
+	argv[n] = nullptr;
 	start_child(in, &in->daemon, argv, pipes[1]);
 	(void)close(pipes[1]);
 	if (in->ready_fd >= 0)
@@ -254,7 +254,7 @@ static void shut_down(struct node_init *in)
 	if (in->launcher.pid)
 		(void)kill(in->launcher.pid, SIGTERM);
 	while ((in->daemon.pid || in->launcher.pid) && clock_mono_ns() < deadline) {
-		(void)poll(NULL, 0, 5);
+		(void)poll(nullptr, 0, 5);
 		reap(in);
 	}
 }

@@ -43,7 +43,7 @@ static bool member(const struct group *gr, const char *name)
 static int find_user(const char *name, struct user *u, struct err *e)
 {
 	_cleanup_fclose_ FILE *users = fopen("/etc/passwd", "re"), *groups = fopen("/etc/group", "re");
-	const struct passwd *pw = NULL;
+	const struct passwd *pw = nullptr;
 	const struct group *gr;
 
 	while (users && (pw = fgetpwent(users)) && strcmp(pw->pw_name, name) != 0)
@@ -120,7 +120,7 @@ static void take_terminal(int tty)
 	(void)sigaddset(&set, SIGTTOU);
 	(void)sigprocmask(SIG_BLOCK, &set, &old);
 	(void)tcsetpgrp(tty, getpgrp());
-	(void)sigprocmask(SIG_SETMASK, &old, NULL);
+	(void)sigprocmask(SIG_SETMASK, &old, nullptr);
 }
 
 /* The terminal, if this process group is in its foreground; else -1. */
@@ -145,7 +145,7 @@ static pid_t fork_on(const struct sandbox_node *node, int *ret_pidfd, struct err
 	*ret_pidfd = (int)syscall(SYS_pidfd_open, node->init, 0);
 	if (here < 0 || *ret_pidfd < 0 || setns(*ret_pidfd, CLONE_NEWPID) < 0)
 		return err_set(e, -errno, "cannot enter %s: %s", node->name, strerror(errno));
-	(void)fflush(NULL);
+	(void)fflush(nullptr);
 	child = fork();
 	if (child < 0)
 		(void)err_set(e, -errno, "cannot start a process on %s: %s", node->name, strerror(errno));
@@ -157,7 +157,7 @@ static pid_t fork_on(const struct sandbox_node *node, int *ret_pidfd, struct err
 int verb_sandbox_on(struct cli *cx)
 {
 	_cleanup_(sandbox_release) struct sandbox s = {.lock = -1};
-	const struct sandbox_node *node = NULL;
+	const struct sandbox_node *node = nullptr;
 	_cleanup_close_ int pidfd = -1;
 	_cleanup_close_ int tty = -1;
 	const char *name = cli_value(cx, "user");
@@ -184,7 +184,7 @@ int verb_sandbox_on(struct cli *cx)
 	attend_begin(&old);
 	child = fork_on(node, &pidfd, &e);
 	if (child == 0) {
-		(void)sigprocmask(SIG_SETMASK, &old, NULL);
+		(void)sigprocmask(SIG_SETMASK, &old, nullptr);
 		become_command(&s, node, pidfd, &user, cx->argv + 1);
 	}
 	if (child < 0) {

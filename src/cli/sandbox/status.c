@@ -14,11 +14,11 @@ static const struct out_column columns[] = {{"NODE"},       {"STATE"},     {"PID
 
 static bool answers(const struct sandbox_node *node)
 {
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	char path[64];
 
-	return sandbox_node_socket(node, path, sizeof(path), NULL) == 0 &&
-	       client_ask(path, "Status", NULL, 2, &reply, NULL) == 0;
+	return sandbox_node_socket(node, path, sizeof(path), nullptr) == 0 &&
+	       client_ask(path, "Status", nullptr, 2, &reply, nullptr) == 0;
 }
 
 static const char *state_of(const struct sandbox *s, const struct sandbox_node *node, const struct cgroups *cg)
@@ -47,7 +47,7 @@ static json_t *describe(const struct sandbox *s, const struct sandbox_node *node
 	return json_pack("{s:s,s:s,s:i,s:s,s:f,s:I,s:I}", "name", node->name, "state", state_of(s, node, cg), "pid",
 			 (int)node->init, "address", node->address, "cpus", cpus_of(s, node, cg), "memory",
 			 (json_int_t)cgroup_get_memory(cg, s->group, node->name), "processes",
-			 (json_int_t)sandbox_processes(s, node->name, NULL, 0));
+			 (json_int_t)sandbox_processes(s, node->name, nullptr, 0));
 }
 
 static void add_row(struct out_table *t, const json_t *n)
@@ -67,7 +67,7 @@ int verb_sandbox_status(struct cli *cx)
 {
 	_cleanup_(out_table_release) struct out_table t = {.columns = columns, .n = ARRAY_SIZE(columns)};
 	_cleanup_(sandbox_release) struct sandbox s = {.lock = -1};
-	_cleanup_json_ json_t *nodes = json_array(), *all = NULL;
+	_cleanup_json_ json_t *nodes = json_array(), *all = nullptr;
 	struct cgroups cg;
 	struct err e = {0};
 	int code = CLI_OK;

@@ -34,9 +34,9 @@ static void catch_signals(void)
 {
 	struct sigaction sa = {.sa_handler = on_signal}; /* no SA_RESTART: waits end */
 
-	(void)sigaction(SIGINT, &sa, NULL);
-	(void)sigaction(SIGTERM, &sa, NULL);
-	(void)sigaction(SIGHUP, &sa, NULL);
+	(void)sigaction(SIGINT, &sa, nullptr);
+	(void)sigaction(SIGTERM, &sa, nullptr);
+	(void)sigaction(SIGHUP, &sa, nullptr);
 }
 
 static void step(const char *fmt, ...) _printf_(1, 2);
@@ -150,8 +150,8 @@ static int plan(struct cli *cx, struct sandbox *s, struct err *e)
 }
 
 /* The processors of a node, as a list for cpuset: those that belong to it alone; or the one of which it has a part, as
- * a slow processor is still one, on which nothing runs beside what is urgent. NULL: all, also for a node whose part is
- * left over on several. The affinity of the caller may have holes. */
+ * a slow processor is still one, on which nothing runs beside what is urgent. nullptr: all, also for a node whose part
+ * is left over on several. The affinity of the caller may have holes. */
 static const char *own_cpus(const struct sandbox *s, unsigned number, char *list, size_t cap)
 {
 	unsigned each = s->pinned ? s->pinned : 1, first = (number - 1) * each, seen = 0, count;
@@ -159,10 +159,10 @@ static const char *own_cpus(const struct sandbox *s, unsigned number, char *list
 	size_t n = 0;
 
 	if ((!s->pinned && s->cpus >= 1) || sched_getaffinity(0, sizeof(set), &set) < 0)
-		return NULL;
+		return nullptr;
 	count = (unsigned)CPU_COUNT(&set);
 	if (!s->pinned && first >= count * (unsigned)(1 / s->cpus))
-		return NULL;
+		return nullptr;
 	first %= count;
 	for (int cpu = 0; cpu < CPU_SETSIZE && seen < first + each; cpu++) {
 		if (!CPU_ISSET(cpu, &set))
@@ -218,7 +218,7 @@ static int ask_node(const struct sandbox_node *node, struct client *c, const cha
 	int r = client_send(c, method, params, false, e);
 
 	if (r == 0)
-		r = client_receive(c, deadline, ret, NULL, e);
+		r = client_receive(c, deadline, ret, nullptr, e);
 	if (r < 0)
 		(void)err_prefix(e, "%s", node->name);
 	return r;
@@ -227,8 +227,8 @@ static int ask_node(const struct sandbox_node *node, struct client *c, const cha
 static int begin_join(struct sandbox *s, struct client *first, struct client *c, unsigned i, uint64_t deadline,
 		      struct err *e)
 {
-	_cleanup_json_ json_t *token = NULL;
-	int r = ask_node(&s->nodes[0], first, "Token", NULL, deadline, &token, e);
+	_cleanup_json_ json_t *token = nullptr;
+	int r = ask_node(&s->nodes[0], first, "Token", nullptr, deadline, &token, e);
 
 	if (r == 0)
 		r = connect_node(&s->nodes[i], c, e);
@@ -241,8 +241,8 @@ static int begin_join(struct sandbox *s, struct client *first, struct client *c,
 
 static int end_join(const struct sandbox *s, struct client *c, unsigned i, uint64_t deadline, struct err *e)
 {
-	_cleanup_json_ json_t *joined = NULL;
-	int r = client_receive(c, deadline, &joined, NULL, e);
+	_cleanup_json_ json_t *joined = nullptr;
+	int r = client_receive(c, deadline, &joined, nullptr, e);
 
 	client_close(c);
 	return r < 0 ? err_prefix(e, "%s cannot join", s->nodes[i].name) : 0;
@@ -253,7 +253,7 @@ static int join_all(struct sandbox *s, uint64_t deadline, struct err *e)
 {
 	_cleanup_(client_close) struct client first = CLIENT_INIT;
 	_cleanup_free_ struct client *others = calloc(s->n, sizeof(*others));
-	_cleanup_json_ json_t *made = NULL;
+	_cleanup_json_ json_t *made = nullptr;
 	int r;
 
 	if (!others)
@@ -282,7 +282,7 @@ static int make_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
 	int r;
 
 	cgroup_probe(&cg);
-	r = cgroup_set_cpus(&cg, s->group, s->nodes[0].name, NULL, 0, e);
+	r = cgroup_set_cpus(&cg, s->group, s->nodes[0].name, nullptr, 0, e);
 	if (r == 0)
 		r = join_all(s, deadline, e);
 	return r < 0 ? r : give_cpus(&cg, s, &s->nodes[0], e);
@@ -292,13 +292,13 @@ static int make_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
 static int sees_all(const struct sandbox *s, const struct sandbox_node *node, uint64_t deadline, struct err *e)
 {
 	_cleanup_(client_close) struct client c = CLIENT_INIT;
-	_cleanup_json_ json_t *reply = NULL;
+	_cleanup_json_ json_t *reply = nullptr;
 	const json_t *list, *other;
 	size_t i;
 	int r = connect_node(node, &c, e);
 
 	if (r == 0)
-		r = ask_node(node, &c, "Nodes", NULL, deadline, &reply, e);
+		r = ask_node(node, &c, "Nodes", nullptr, deadline, &reply, e);
 	if (r < 0)
 		return r;
 	list = json_object_get(reply, "nodes");
@@ -329,7 +329,7 @@ static int wait_cluster(struct sandbox *s, uint64_t deadline, struct err *e)
 				return err_set(e, -EINTR, "interrupted");
 			if (clock_mono_ns() > deadline)
 				return e->code;
-			(void)poll(NULL, 0, 20);
+			(void)poll(nullptr, 0, 20);
 		}
 		if (r < 0)
 			return r;
@@ -449,7 +449,7 @@ int verb_sandbox_up(struct cli *cx)
 int verb_sandbox_start(struct cli *cx)
 {
 	_cleanup_(sandbox_release) struct sandbox s = {.lock = -1};
-	struct sandbox_node *node = NULL;
+	struct sandbox_node *node = nullptr;
 	struct cgroups cg;
 	struct err e = {0};
 	int r = sandbox_named(&s, cli_value(cx, "name"), &e);
@@ -470,7 +470,7 @@ int verb_sandbox_start(struct cli *cx)
 	}
 	cgroup_probe(&cg);
 	if (cgroup_has(&cg, CGROUP_FREEZER)) /* a dead node may be stalled, too */
-		may_fail(cgroup_freeze(&cg, s.group, node->name, false, NULL));
+		may_fail(cgroup_freeze(&cg, s.group, node->name, false, nullptr));
 	r = sandbox_kill_processes(&s, node->name, clock_mono_ns() + UP_SECONDS * NSEC_PER_SEC, &e);
 	if (r == 0)
 		r = sandbox_node_start(&s, node, &e);

@@ -357,5 +357,5 @@ void top_draw(struct top *t, struct top_screen *s)
 void top_screen_free(struct top_screen *s)
 {
 	free(s->cells);
-	s->cells = NULL;
+	s->cells = nullptr;
 }

@@ -49,13 +49,13 @@ void top_note_loads(struct top *t)
 	t->loads = loads;
 }
 
-/* So many answers ago; NULL or null: not known. */
+/* So many answers ago; nullptr or null: not known. */
 static const json_t *load_of(const struct top *t, const json_t *node, int ago)
 {
 	const json_t *past = json_object_get(t->loads, out_str(node, "name"));
 
 	return (size_t)ago < json_array_size(past) ? json_array_get(past, json_array_size(past) - 1 - (size_t)ago)
-						   : NULL;
+						   : nullptr;
 }
 
 static void draw_memory(struct pen *p, int y, int x, const struct gauges *g, const json_t *node)

@@ -71,7 +71,7 @@ static int column_of(const struct hour *h, double time)
 	return at < 0 ? 0 : at > WIDTH ? WIDTH : (int)at;
 }
 
-/* From then until now; a later stay is drawn over it. node NULL: the process is no more, and `text` says so. */
+/* From then until now; a later stay is drawn over it. node nullptr: the process is no more, and `text` says so. */
 static void draw_stay(struct pen *p, int y, int at, const char *node, const char *home, const char *text)
 {
 	bool away = node && strcmp(node, home) != 0;
@@ -111,14 +111,14 @@ static void draw_lane(struct pen *p, int y, const struct hour *h, const json_t *
 			continue;
 		if (!begun && !is_event(e, "begun")) /* where it was before its first event of this hour */
 			draw_stay(p, y, column_of(h, out_num(e, "begun_us") / 1e6), out_str(e, over ? "node" : "from"),
-				  home, NULL);
-		draw_stay(p, y, column_of(h, out_num(e, "time_us") / 1e6), over ? NULL : out_str(e, "node"), home,
+				  home, nullptr);
+		draw_stay(p, y, column_of(h, out_num(e, "time_us") / 1e6), over ? nullptr : out_str(e, "node"), home,
 			  out_str(e, "event"));
 		begun = true;
 	}
 	if (!begun && !top_is_lost(of))
 		draw_stay(p, y, column_of(h, h->begin + h->span - out_num(of, "there_s")), out_str(of, "node"), home,
-			  NULL);
+			  nullptr);
 }
 
 void top_draw_hour(struct pen *p, int y)

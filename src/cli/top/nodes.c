@@ -54,7 +54,7 @@ static bool is_mine_on(const json_t *row, const char *node)
 /* "►xz←n1" for one that is on the node, "xz→n2" for one that has just left it; false: it is neither. */
 static bool name_text(const struct pen *p, const json_t *row, const char *node, bool arguments, char *buf, size_t cap)
 {
-	const struct top_trace *trace = out_bool(row, "own") ? top_trace_of(p->t, row) : NULL;
+	const struct top_trace *trace = out_bool(row, "own") ? top_trace_of(p->t, row) : nullptr;
 	char name[300], other[100];
 
 	if (is_mine_on(row, node))
@@ -118,7 +118,7 @@ static void draw_groups(struct pen *p, int y, int x, const char *node)
 		const json_t *row;
 		unsigned count;
 		char text[100];
-	} groups[GROUPS + 1] = {{NULL}};
+	} groups[GROUPS + 1] = {{nullptr}};
 	int n = 0, end = x - 1, k;
 	const json_t *row;
 	unsigned all = 0;

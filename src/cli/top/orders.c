@@ -20,18 +20,18 @@ const json_t *live_target_or_lost(struct live *l)
 
 	if (*l->t.lost) {
 		live_say(l, true, "Nothing can be done until this node's godwitd answers again.");
-		return NULL;
+		return nullptr;
 	}
 	if (!p) {
 		live_say(l, false, "Choose a process first, with the arrow keys.");
-		return NULL;
+		return nullptr;
 	}
 	if (!strcmp(home, self))
 		return p;
 	(void)snprintf(text, sizeof(text), "%s was started on %s: what is to become of it is said there.",
 		       top_name(p, false, name, sizeof(name)), home);
 	live_say(l, false, text);
-	return NULL;
+	return nullptr;
 }
 
 const json_t *live_target(struct live *l)
@@ -41,7 +41,7 @@ const json_t *live_target(struct live *l)
 	if (!top_is_lost(p))
 		return p;
 	live_say(l, false, "It is not there any more; w tells what became of it.");
-	return NULL;
+	return nullptr;
 }
 
 /* Another order would take the place of its answer, which may be a refusal. */
@@ -54,12 +54,12 @@ static bool awaits_move(struct live *l)
 
 const json_t *live_target_to_move(struct live *l)
 {
-	const json_t *p = awaits_move(l) ? NULL : live_target(l);
+	const json_t *p = awaits_move(l) ? nullptr : live_target(l);
 
 	if (!json_object_get(p, "kept_until"))
 		return p;
 	live_say(l, true, "It cannot be moved until its node answers again.");
-	return NULL;
+	return nullptr;
 }
 
 static json_t *params_for(const json_t *p)
@@ -153,7 +153,7 @@ void live_open_menu(struct live *l)
 {
 	const json_t *p = live_target_to_move(l), *nodes = json_object_get(l->t.view, "nodes"), *node;
 	size_t n = json_array_size(nodes), i, k = 0;
-	const json_t **list = p ? calloc(n + 1, sizeof(*list)) : NULL;
+	const json_t **list = p ? calloc(n + 1, sizeof(*list)) : nullptr;
 
 	if (!list)
 		return;
@@ -197,7 +197,7 @@ static void moved(struct live *l, const json_t *answer, const struct err *e)
 
 void live_act_came(struct live *l)
 {
-	_cleanup_json_ json_t *answer = NULL;
+	_cleanup_json_ json_t *answer = nullptr;
 	enum job_kind kind = l->act.kind;
 	int line = l->act.line;
 	struct err e = {0};

@@ -165,7 +165,7 @@ const char *pen_sign_of(const json_t *process)
 void pen_learn_names(struct pen *p)
 {
 	const json_t *nodes = json_object_get(p->t->view, "nodes"), *node;
-	const char *first = NULL;
+	const char *first = nullptr;
 	size_t i;
 	int most = p->s->w >= 160 ? 20 : 12;
 

@@ -29,7 +29,7 @@ static int ask_view(const struct top *t, const char *at, json_t **ret, struct er
 
 int top_ask(struct top *t, const char *at, struct err *e)
 {
-	json_t *view = NULL;
+	json_t *view = nullptr;
 	int r = ask_view(t, at, &view, e);
 
 	if (r == 0)
@@ -39,7 +39,7 @@ int top_ask(struct top *t, const char *at, struct err *e)
 
 int top_once(struct top *t, const char *at, bool json)
 {
-	_cleanup_json_ json_t *view = NULL;
+	_cleanup_json_ json_t *view = nullptr;
 	struct err e = {0};
 
 	if (ask_view(t, at, &view, &e) < 0)
@@ -59,7 +59,7 @@ int top_once(struct top *t, const char *at, bool json)
 
 static void run_verb(const char *at, const char *verb, const char *pid, const char *to)
 {
-	const char *argv[] = {"godwit", verb, pid, to, NULL};
+	const char *argv[] = {"godwit", verb, pid, to, nullptr};
 	sighandler_t before = signal(SIGINT, SIG_IGN); /* Ctrl-C ends a trace, and only that */
 	pid_t child;
 
@@ -73,7 +73,7 @@ static void run_verb(const char *at, const char *verb, const char *pid, const ch
 		_exit(127);
 	}
 	if (child > 0)
-		(void)waitpid(child, NULL, 0);
+		(void)waitpid(child, nullptr, 0);
 	(void)signal(SIGINT, before);
 }
 
@@ -82,8 +82,10 @@ static bool typed(struct top *t, const char *at)
 {
 	static const struct {
 		const char *word, *verb, *to;
-	} verbs[] = {
-	    {"why", "why", NULL}, {"move", "migrate", NULL}, {"home", "migrate", "home"}, {"trace", "trace", NULL}};
+	} verbs[] = {{"why", "why", nullptr},
+		     {"move", "migrate", nullptr},
+		     {"home", "migrate", "home"},
+		     {"trace", "trace", nullptr}};
 	char line[300], word[16] = "", pid[24] = "", to[TOP_NAME_MAX + 1] = "";
 	struct err e = {0};
 
@@ -103,7 +105,7 @@ static bool typed(struct top *t, const char *at)
 	for (size_t i = 0; *pid && i < ARRAY_SIZE(verbs); i++) {
 		if (strcmp(verbs[i].word, word) != 0)
 			continue;
-		run_verb(at, verbs[i].verb, pid, verbs[i].to ? verbs[i].to : *to ? to : NULL);
+		run_verb(at, verbs[i].verb, pid, verbs[i].to ? verbs[i].to : *to ? to : nullptr);
 		return true;
 	}
 	(void)printf("list, nodes, why PID, move PID NODE, home PID, trace PID, quit\n");
@@ -114,8 +116,8 @@ static bool typed(struct top *t, const char *at)
 static int tell_events(const struct top *t, struct feed *feed, struct err *e)
 {
 	for (;;) {
-		_cleanup_json_ json_t *events = NULL;
-		int r = feed_next(feed, clock_mono_ns(), &events, NULL, e);
+		_cleanup_json_ json_t *events = nullptr;
+		int r = feed_next(feed, clock_mono_ns(), &events, nullptr, e);
 		const json_t *event;
 		size_t i;
 
@@ -155,7 +157,7 @@ int top_plain(struct top *t, const char *at)
 	struct err e = {0};
 	uint64_t next = 0;
 
-	(void)setvbuf(stdin, NULL, _IONBF, 0); /* poll() would not see a line that waits in a buffer */
+	(void)setvbuf(stdin, nullptr, _IONBF, 0); /* poll() would not see a line that waits in a buffer */
 	if (feed_open(&feed, at, json_pack("{s:i}", "last", 0), true, &e) < 0)
 		return cli_fail(&e);
 	for (;;) {

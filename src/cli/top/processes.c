@@ -72,7 +72,7 @@ static void drop_equal(const struct top *t, struct layout *l)
 		homes |= strcmp(out_str(row, "home"), out_str(t->view, "self")) != 0;
 		calls |= out_num(row, "calls_per_s") >= 1;
 		away |= top_is_away(row);
-		safe |= json_object_get(row, "safe") != NULL;
+		safe |= json_object_get(row, "safe") != nullptr;
 	}
 	l->w[COL_USER] *= users;
 	l->w[COL_HOME] *= homes;
@@ -285,7 +285,7 @@ static const json_t *node_of(const struct top *t, const char *name)
 		if (!strcmp(out_str(node, "name"), name))
 			return node;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* What follows the name of the process. */

@@ -45,7 +45,7 @@ bool live_job_begin(struct live *l, struct job *j, enum job_kind kind, const cha
 
 int live_job_answer(struct job *j, json_t **ret, struct err *e)
 {
-	int r = client_receive(&j->c, clock_mono_ns(), ret, NULL, e);
+	int r = client_receive(&j->c, clock_mono_ns(), ret, nullptr, e);
 
 	if (r < 0 && e->reason == CLI_REASON_TIMEOUT && now_ms() < j->until_ms)
 		return 0;
@@ -76,7 +76,7 @@ void live_view_came(struct live *l)
 {
 	clock_t began = clock(); /* of the processor: a busy machine is no reason to look less often */
 	uint64_t cost;
-	json_t *view = NULL;
+	json_t *view = nullptr;
 	struct err e = {0};
 	int r = live_job_answer(&l->view, &view, &e);
 
@@ -101,7 +101,7 @@ void live_view_came(struct live *l)
 
 void live_events_came(struct live *l)
 {
-	_cleanup_json_ json_t *answer = NULL;
+	_cleanup_json_ json_t *answer = nullptr;
 	struct err e = {0};
 
 	if (live_job_answer(&l->events, &answer, &e) <= 0)

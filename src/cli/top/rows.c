@@ -80,7 +80,7 @@ const struct top_trace *top_trace_of(const struct top *t, const json_t *p)
 	for (size_t i = 0; i < TOP_TRACES; i++)
 		if (t->traces[i].until_ms > t->now_ms && same(&t->traces[i].id, &id))
 			return &t->traces[i];
-	return NULL;
+	return nullptr;
 }
 
 /* ---- what has moved ---------------------------------------------------------------------------------------------- */
@@ -101,7 +101,7 @@ static struct top_row *sorted_ids(const json_t *list, size_t *ret_n)
 
 	*ret_n = rows ? json_array_size(list) : 0;
 	if (!rows)
-		return NULL;
+		return nullptr;
 	json_array_foreach(list, i, p) rows[i].p = p;
 	qsort(rows, *ret_n, sizeof(*rows), compare_ids);
 	return rows;
@@ -157,7 +157,7 @@ static void order_by_arrival(json_t *view, struct top_row *rows, size_t n)
 static void note_moves(struct top *t, json_t *new)
 {
 	const json_t *list = json_object_get(new, "processes");
-	_cleanup_free_ struct top_row *old = NULL, *rows = calloc(json_array_size(list) + 1, sizeof(*rows));
+	_cleanup_free_ struct top_row *old = nullptr, *rows = calloc(json_array_size(list) + 1, sizeof(*rows));
 	size_t n, i, moved = 0;
 	json_t *p;
 
@@ -169,7 +169,7 @@ static void note_moves(struct top *t, json_t *new)
 		const struct top_row *found;
 
 		rows[i] = (struct top_row){.p = p, .key = out_num(new, "time") - out_num(p, "there_s")};
-		found = n ? bsearch(&rows[i], old, n, sizeof(*old), compare_ids) : NULL;
+		found = n ? bsearch(&rows[i], old, n, sizeof(*old), compare_ids) : nullptr;
 		if (found && is_moving(found->p) && is_moving(p))
 			(void)json_object_set_new(p, "slow", json_true());
 		if (found && !strcmp(out_str(found->p, "node"), out_str(p, "node"))) {
@@ -284,7 +284,7 @@ void top_take(struct top *t, json_t *view)
 {
 	bool rest = t->now_ms < t->rest_until_ms && t->n_rows <= 500;
 	size_t n = rest ? t->n_rows : 0;
-	struct top_id *old = n ? calloc(n, sizeof(*old)) : NULL;
+	struct top_id *old = n ? calloc(n, sizeof(*old)) : nullptr;
 	struct top by_key = {.sort = SORT_CPU};
 
 	for (size_t i = 0; old && i < n; i++)
@@ -329,7 +329,7 @@ const json_t *top_chosen(const struct top *t)
 {
 	ssize_t i = top_chosen_row(t);
 
-	return i < 0 ? NULL : t->rows[i].p;
+	return i < 0 ? nullptr : t->rows[i].p;
 }
 
 void top_choose(struct top *t, ssize_t row)

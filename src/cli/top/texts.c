@@ -21,13 +21,13 @@ void live_text_close(struct live *l)
 	if (l->child > 0) {
 		(void)kill(l->child, SIGTERM);
 		(void)close(l->child_fd);
-		(void)waitpid(l->child, NULL, 0);
+		(void)waitpid(l->child, nullptr, 0);
 	}
 	l->child = 0;
 	l->child_fd = -1;
 	watch_end(&l->watch);
 	free(l->t.text);
-	l->t.text = NULL;
+	l->t.text = nullptr;
 }
 
 void live_why_open(struct live *l)
@@ -48,7 +48,7 @@ void live_why_open(struct live *l)
 		(void)dup2(null, 0);
 		(void)dup2(fds[1], 1);
 		(void)dup2(fds[1], 2);
-		(void)execl("/proc/self/exe", "godwit", "why", pid, l->cx->at ? at : NULL, NULL);
+		(void)execl("/proc/self/exe", "godwit", "why", pid, l->cx->at ? at : nullptr, nullptr);
 		_exit(127);
 	}
 	(void)close(fds[1]);
@@ -100,7 +100,7 @@ void live_text_came(struct live *l)
 		return;
 	}
 	buf[n] = '\0';
-	more = old + (size_t)n > TEXT_MAX ? NULL : realloc(l->t.text, old + (size_t)n + 1);
+	more = old + (size_t)n > TEXT_MAX ? nullptr : realloc(l->t.text, old + (size_t)n + 1);
 	if (!more)
 		return;
 	memcpy(more + old, buf, (size_t)n + 1);

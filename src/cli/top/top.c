@@ -67,7 +67,7 @@ static void show(struct live *l, struct top_screen *s)
 
 		if (!text[0])
 			continue;
-		(void)setcchar(&c, text, attrs[s->cells[i].look], pairs[s->cells[i].look], NULL);
+		(void)setcchar(&c, text, attrs[s->cells[i].look], pairs[s->cells[i].look], nullptr);
 		(void)mvadd_wch(i / s->w, i % s->w, &c);
 	}
 	(void)move(s->cursor >= 0 ? s->cursor : s->h - 1, 0);
@@ -134,16 +134,16 @@ static int run(struct live *l)
 	l->next_ms = now_ms() + EVERY_MS;
 	if (!initscr())
 		return CLI_FAILED;
-	(void)sigaction(SIGINT, &end, NULL);
-	(void)sigaction(SIGTERM, &end, NULL);
-	(void)sigaction(SIGHUP, &end, NULL);
+	(void)sigaction(SIGINT, &end, nullptr);
+	(void)sigaction(SIGTERM, &end, nullptr);
+	(void)sigaction(SIGHUP, &end, nullptr);
 	(void)cbreak();
 	(void)noecho();
 	(void)nonl();
 	(void)keypad(stdscr, TRUE);
 	(void)nodelay(stdscr, TRUE);
 	(void)set_escdelay(25);
-	(void)mousemask(BUTTON1_PRESSED | BUTTON1_CLICKED, NULL);
+	(void)mousemask(BUTTON1_PRESSED | BUTTON1_CLICKED, nullptr);
 	looks();
 	l->dirty = true;
 	while (!l->quit && !told_to_end) {

@@ -87,8 +87,8 @@ struct top_menu { /* a node that the chosen process may go to */
 
 struct top {
 	json_t *view; /* the daemon's last answer */
-	json_t *events; /* of the last hour, for a big screen; NULL: none */
-	json_t *loads; /* of each node by its name, at each answer so far; NULL: none */
+	json_t *events; /* of the last hour, for a big screen; nullptr: none */
+	json_t *loads; /* of each node by its name, at each answer so far; nullptr: none */
 	struct top_row *rows; /* those that are shown, in their order */
 	size_t n_rows, cap;
 	size_t first; /* row at the top of the list */
@@ -122,11 +122,11 @@ struct top {
 void top_take(struct top *t, json_t *view);
 void top_sort(struct top *t); /* after a change of filter or order */
 void top_release(struct top *t);
-const json_t *top_chosen(const struct top *t); /* NULL: it is not shown */
+const json_t *top_chosen(const struct top *t); /* nullptr: it is not shown */
 ssize_t top_chosen_row(const struct top *t); /* -1: none */
 void top_choose(struct top *t, ssize_t row); /* the nearest one that there is */
 struct top_id top_id_of(const json_t *p);
-const struct top_trace *top_trace_of(const struct top *t, const json_t *p); /* NULL: it has not just moved */
+const struct top_trace *top_trace_of(const struct top *t, const json_t *p); /* nullptr: it has not just moved */
 bool top_is_away(const json_t *p);
 bool top_is_lost(const json_t *p); /* then it is no process, but the event of its loss */
 bool top_is_slow(const json_t *p); /* its move has taken a second already */

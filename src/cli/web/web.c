@@ -73,7 +73,7 @@ static void reply(int fd, int status, const char *type, const char *extra, const
 static void refuse_with(int fd, int status, const char *sentence, const char *advice)
 {
 	_cleanup_json_ json_t *text = json_pack("{s:s, s:s}", "sentence", sentence, "advice", advice);
-	_cleanup_free_ char *body = text ? json_dumps(text, JSON_COMPACT) : NULL;
+	_cleanup_free_ char *body = text ? json_dumps(text, JSON_COMPACT) : nullptr;
 
 	reply(fd, status, "application/json", status == 405 ? "Allow: GET, POST\r\n" : "",
 	      body ? body : "{\"sentence\":\"The daemon has refused it.\"}");
@@ -98,7 +98,7 @@ static void send_signal(const struct web *w, int fd, const json_t *params)
 static bool send_trace(int fd, const struct watch *t)
 {
 	_cleanup_json_ json_t *told = watch_json(t);
-	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT) : NULL;
+	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT) : nullptr;
 
 	return text && http_send(fd, text, strlen(text)) && http_send(fd, "\n", 1);
 }
@@ -136,9 +136,9 @@ static void trace(const struct web *w, int fd, const json_t *params)
 
 static void call(const struct web *w, int fd, const char *method, const char *body, size_t n)
 {
-	_cleanup_json_ json_t *answer = NULL;
-	_cleanup_free_ char *text = NULL;
-	json_t *params = json_loadb(body, n, 0, NULL);
+	_cleanup_json_ json_t *answer = nullptr;
+	_cleanup_free_ char *text = nullptr;
+	json_t *params = json_loadb(body, n, 0, nullptr);
 	struct err e = {0};
 
 	if (!json_is_object(params)) {
@@ -243,7 +243,7 @@ static int begin(struct web *w, uint16_t port, struct err *e)
 
 	if (secret(w->secrets.key, e) < 0 || secret(w->secrets.cookie, e) < 0 || secret(w->secrets.folder, e) < 0)
 		return e->code;
-	w->entered = mmap(NULL, sizeof(*w->entered), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	w->entered = mmap(nullptr, sizeof(*w->entered), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (w->entered == MAP_FAILED)
 		return err_set(e, -ENOMEM, "out of memory");
 	atomic_flag_clear(w->entered);

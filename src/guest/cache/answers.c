@@ -78,7 +78,7 @@ static const struct entry *find_entry(const struct answers *all, const struct ke
 		if (memcmp(&x->key, k, sizeof(*k)) == 0)
 			return x;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct entry *add_entry(struct answers *all, struct key k, int64_t ret, struct wire_bytes data)
@@ -133,9 +133,9 @@ static const struct entry *find_link(const struct answers *all, struct agent *a,
 		if (x->key.kind != KEY_QUESTION || x->key.what != SYSC_ASKS_LINK || !is_current(a, x))
 			continue;
 		(void)snprintf(link, sizeof(link), FILE_LINK, x->key.owner);
-		return q->size >= x->bytes && has_path(a, q, link) ? x : NULL;
+		return q->size >= x->bytes && has_path(a, q, link) ? x : nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static const struct entry *find_current(const struct answers *all, struct agent *a, const struct sysc_question *q)
@@ -145,8 +145,8 @@ static const struct entry *find_current(const struct answers *all, struct agent 
 
 	if (q->asks == SYSC_ASKS_LINK)
 		return find_link(all, a, q);
-	x = q->flags == AT_EMPTY_PATH ? find_entry(all, &k) : NULL;
-	return x && (!q->path || has_path(a, q, "")) && is_current(a, x) ? x : NULL;
+	x = q->flags == AT_EMPTY_PATH ? find_entry(all, &k) : nullptr;
+	return x && (!q->path || has_path(a, q, "")) && is_current(a, x) ? x : nullptr;
 }
 
 int answers_serve(struct answers *all, struct guest_thread *g, const struct seccomp_notif *req,
@@ -174,7 +174,7 @@ static bool may_stay(const struct guest_thread *g, const struct key *k, int64_t 
 void answers_replied(struct answers *all, const struct guest_thread *g, int64_t ret, const struct buf *segments)
 {
 	const struct key k = key_of_call(g, g->call.nr, g->call.args);
-	const struct wire_bytes out = {segments->len ? buf_head(segments) : NULL, segments->len};
+	const struct wire_bytes out = {segments->len ? buf_head(segments) : nullptr, segments->len};
 
 	if (may_stay(g, &k, ret, out) && !find_entry(all, &k))
 		(void)add_entry(all, k, ret, out);
@@ -221,7 +221,7 @@ const struct stat *answers_stat(const struct answers *all, const struct agent *a
 	const struct key k = key_about(fd, SYSC_ASKS_STAT, 0);
 	const struct entry *x = find_entry(all, &k);
 
-	return x && is_current(a, x) ? (const struct stat *)x->data : NULL;
+	return x && is_current(a, x) ? (const struct stat *)x->data : nullptr;
 }
 
 /* All current ones are about one file. */

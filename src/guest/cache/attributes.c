@@ -81,7 +81,7 @@ struct names *attributes_new(void)
 	_cleanup_free_ struct names *n = calloc(1, sizeof(*n));
 
 	if (!n || !(n->paths = dentries_new()))
-		return NULL;
+		return nullptr;
 	n->mask = STATX_BASIC_STATS;
 	return take_ptr(n);
 }
@@ -184,19 +184,19 @@ static struct stat stat_of(const struct statx *x)
 	return st;
 }
 
-/* NULL: home has told none that answer the question. */
+/* nullptr: home has told none that answer the question. */
 static const struct statx *find_attributes(const struct names *n, const struct sysc_question *q,
 					   const struct path_end *end)
 {
 	if (end->slot == PATHS_NOWHERE ||
 	    (q->asks == SYSC_ASKS_STATX ? q->mask != n->wanted.mask : STATX_BASIC_STATS & ~n->wanted.mask))
-		return NULL;
+		return nullptr;
 	for (const struct fact *f = n->word.facts; f < n->word.facts + n->word.facts_n; f++) {
 		if (f->slot == end->slot && strcmp(f->name, end->name) == 0)
-			return S_ISLNK(f->attributes.stx_mode) && !(q->flags & AT_SYMLINK_NOFOLLOW) ? NULL
+			return S_ISLNK(f->attributes.stx_mode) && !(q->flags & AT_SYMLINK_NOFOLLOW) ? nullptr
 												    : &f->attributes;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* False: home knows. x may come to point to *st. */
@@ -216,7 +216,7 @@ static bool find_answer(const struct names *n, const struct sysc_question *q, st
 	}
 	if (q->asks == SYSC_ASKS_ACCESS) /* a directory may be the root of a mount that lets nobody in */
 		return q->mode == F_OK && end->type == DT_REG;
-	found = is_stat(q) ? find_attributes(n, q, end) : NULL;
+	found = is_stat(q) ? find_attributes(n, q, end) : nullptr;
 	if (found)
 		*st = stat_of(found);
 	x->out = q->asks == SYSC_ASKS_STATX ? (struct answer_out){q->out, found, sizeof(*found)}

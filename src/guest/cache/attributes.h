@@ -6,7 +6,7 @@
 #include "guest/core/threads.h"
 #include "syscalls/question.h"
 
-struct names *attributes_new(void); /* NULL: out of memory */
+struct names *attributes_new(void); /* nullptr: out of memory */
 void attributes_note_call(struct names *n, const struct agent *a, const struct seccomp_notif *req);
 int attributes_serve(struct names *n, struct agent *a, const struct seccomp_notif *req,
 		     const struct sysc_question *q) _must_check_;

@@ -16,7 +16,7 @@ struct cache *cache_new(void)
 	_cleanup_free_ struct answers *answers = answers_new();
 
 	if (!c || !answers || !(c->names = attributes_new()))
-		return NULL;
+		return nullptr;
 	c->answers = take_ptr(answers);
 	return take_ptr(c);
 }

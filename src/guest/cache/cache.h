@@ -8,7 +8,7 @@
 
 #include "guest/core/threads.h"
 
-struct cache *cache_new(void); /* NULL: out of memory */
+struct cache *cache_new(void); /* nullptr: out of memory */
 void cache_note_call(struct guest_thread *g, const struct seccomp_notif *req); /* each, before anybody answers it */
 int cache_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_check_; /* as in answer/answer.h */
 /* This call is next for home, with the agent's present `seq`. What is to go before it is encoded. */

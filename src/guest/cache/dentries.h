@@ -18,7 +18,7 @@ struct path_end {
 	bool vouched; /* home has said with its last reply that all this is so */
 };
 
-struct paths *dentries_new(void); /* NULL: out of memory */
+struct paths *dentries_new(void); /* nullptr: out of memory */
 /* From the root or the working directory. The path is cut into its names. */
 struct path_end dentries_walk(struct paths *p, char *path);
 void dentries_leave(struct paths *p); /* the guest changes its working directory, so home closes all that it has open */

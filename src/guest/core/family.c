@@ -61,7 +61,7 @@ static int take_lock(struct agent *a, enum lock what)
 	while (!try_lock(a, what)) {
 		if (clock_mono_ns() > deadline)
 			return -EBUSY;
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	return 0;
 }
@@ -87,7 +87,7 @@ int family_prepare(struct agent *a)
 	f->lock = memfd_create("godwit-family", MFD_CLOEXEC);
 	if (f->lock < 0)
 		return -errno;
-	f->members = mmap(NULL, SHARED_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	f->members = mmap(nullptr, SHARED_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (f->members == MAP_FAILED)
 		return -errno;
 	f->members[0] = (struct family_member){.agent = getpid(), .guest = main_tracee(a)->pid};
@@ -237,7 +237,7 @@ bool family_receive_routed(struct agent *a, struct seccomp_notif *req)
 		return false;
 	b = &a->family->backlogs[a->family->slot];
 	if (b->first != b->end)
-		(void)move_backlog(a, a->family->slot, NULL); /* If the lock is busy, the next call tries again. */
+		(void)move_backlog(a, a->family->slot, nullptr); /* If the lock is busy, the next call tries again. */
 	return is_ours(a, (pid_t)req->pid);
 }
 
@@ -248,7 +248,7 @@ int family_make_routes(struct agent *a)
 	if (f->routed)
 		return 0;
 	if (!f->backlogs) {
-		void *all = mmap(NULL, FAMILY_MAX * sizeof(*f->backlogs), PROT_READ | PROT_WRITE,
+		void *all = mmap(nullptr, FAMILY_MAX * sizeof(*f->backlogs), PROT_READ | PROT_WRITE,
 				 MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
 		if (all == MAP_FAILED)

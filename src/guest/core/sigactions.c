@@ -130,7 +130,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 {
 	struct guest_action *known;
 	struct sigframe_action old;
-	const struct sysc_memory mem = {NULL, write_home, &old, NULL};
+	const struct sysc_memory mem = {nullptr, write_home, &old, nullptr};
 
 	if (g->call.is != SYSC_IS_SIGACTION || ret != 0 || g->call.args[0] < 1 || g->call.args[0] > SIGRTMAX)
 		return;
@@ -207,7 +207,7 @@ uint64_t action_last_change(const struct agent *a, unsigned sig)
 void action_learn(struct agent *a, uint64_t sig, uint64_t change, struct wire_bytes answer)
 {
 	struct sigframe_action old;
-	const struct sysc_memory mem = {NULL, write_home, &old, NULL};
+	const struct sysc_memory mem = {nullptr, write_home, &old, nullptr};
 
 	if (sig < ARRAY_SIZE(a->actions->of) && a->actions->of[sig].change == change && answer.len &&
 	    sysc_apply(answer.data, answer.len, &mem) == 0)

@@ -180,7 +180,7 @@ static void on_send(void *arg)
 {
 	struct agent *a = arg;
 
-	a->served->send = NULL;
+	a->served->send = nullptr;
 	(void)agent_send(a);
 }
 
@@ -202,8 +202,8 @@ static int say_call(struct agent *a, const struct seccomp_notif *req)
 	char line[1000], *result;
 	int r;
 
-	sysc_decode((unsigned)req->data.nr, args, in->len ? buf_head(in) : NULL, in->len, a->served->call.ret, NULL, 0,
-		    line, sizeof(line));
+	sysc_decode((unsigned)req->data.nr, args, in->len ? buf_head(in) : nullptr, in->len, a->served->call.ret,
+		    nullptr, 0, line, sizeof(line));
 	result = strrchr(line, '=');
 	if (a->served->call.passed && result && result[1]) /* Only the kernel and the guest know the result. */
 		(void)snprintf(result, sizeof(line) - (size_t)(result - line), "= ?");
@@ -236,7 +236,7 @@ int stats_end(struct guest_thread *g)
 	struct served *s = g->a->served;
 	const struct seccomp_notif *req = take_ptr(s->call.req);
 	unsigned nr = (unsigned)req->data.nr;
-	const struct sysc_row *row = s->call.answered && nr < SERVED_CALLS ? sysc_row(nr) : NULL;
+	const struct sysc_row *row = s->call.answered && nr < SERVED_CALLS ? sysc_row(nr) : nullptr;
 
 	count_wait(g, req->id);
 	if (!row || row->cls != SYSC_FORWARD || s->call.spins)

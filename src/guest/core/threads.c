@@ -22,7 +22,7 @@ struct guest_thread *thread_add(struct agent *a, pid_t tid, pid_t pid)
 		g->image = calloc(1, sizeof(*g->image));
 	if (!v || !g || !g->image) {
 		free(g);
-		return NULL;
+		return nullptr;
 	}
 	g->a = a;
 	g->image->tid = tid;
@@ -37,7 +37,7 @@ struct guest_thread *thread_find(struct agent *a, pid_t pid)
 		if (a->threads[i]->t.pid == pid)
 			return a->threads[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct guest_thread *thread_of_tid(struct agent *a, int64_t tid)
@@ -46,7 +46,7 @@ struct guest_thread *thread_of_tid(struct agent *a, int64_t tid)
 		if (a->threads[i]->image->tid == tid)
 			return a->threads[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 void signals_release(struct guest_signal **list)
@@ -100,7 +100,7 @@ const struct guest_thread *threads_last_caller(const struct agent *a, uint64_t s
 		if (a->threads[i]->call.phase == CALL_AT_HOME && a->threads[i]->call.seq == seq)
 			return a->threads[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 void threads_note_lease(struct agent *a)

@@ -130,7 +130,7 @@ uint64_t agent_stack_pointer(const struct guest_thread *g)
 		late = clock_mono_ns() >= deadline;
 		running = file_read_small(path, text, sizeof(text)) > 0 && strncmp(text, "running", 7) == 0;
 		if (running)
-			(void)(++tries < STACK_POINTER_YIELDS ? sched_yield() : poll(NULL, 0, 1));
+			(void)(++tries < STACK_POINTER_YIELDS ? sched_yield() : poll(nullptr, 0, 1));
 	} while (running && !late);
 	(void)sscanf(text, "%*s %*s %*s %*s %*s %*s %*s %" SCNx64, &sp);
 	return sp;

@@ -66,13 +66,13 @@ struct blocks *blocks_new(uint64_t bytes)
 	struct blocks *c = calloc(1, sizeof(*c));
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	c->slots = (uint32_t)(bytes / CACHE_BLOCK);
-	c->table = mmap(NULL, mapping_bytes(c), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	c->table = mmap(nullptr, mapping_bytes(c), PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (c->table == MAP_FAILED || madvise(c->table, mapping_bytes(c), MADV_DONTFORK) < 0 ||
 	    mprotect(c->table, index_bytes(c), PROT_READ | PROT_WRITE) < 0) {
 		blocks_free(c);
-		return NULL;
+		return nullptr;
 	}
 	(void)madvise(c->table, mapping_bytes(c), MADV_NOHUGEPAGE);
 	c->owners = (uint32_t *)(c->table + entries_of(c));

@@ -22,7 +22,7 @@ enum cache_takes {
 	CACHE_TAKES_ALL,
 };
 
-struct blocks *blocks_new(uint64_t bytes); /* NULL: out of memory. A child of fork() cannot use it */
+struct blocks *blocks_new(uint64_t bytes); /* nullptr: out of memory. A child of fork() cannot use it */
 void blocks_free(struct blocks *c);
 uint64_t blocks_name(uint64_t device, uint64_t inode); /* never 0 */
 void blocks_put(struct blocks *c, struct cache_place p, const uint8_t *bytes, size_t n, enum cache_takes takes);

@@ -62,7 +62,7 @@ struct channel {
 		bool follows; /* the next write goes by way of home, behind something else that the guest has done */
 		uint64_t cut_bytes, twice; /* that have taken the short cut; of those, that have gone home as well */
 	} out;
-	struct short_cut *cut; /* NULL: none was offered */
+	struct short_cut *cut; /* nullptr: none was offered */
 };
 
 struct channels {
@@ -90,7 +90,7 @@ static inline struct channel *channel_next(const struct agent *a, size_t *cursor
 	return (struct channel *)loan_next(&a->loans->table, LOANS_OF(LOAN_CHANNEL), cursor);
 }
 
-static inline struct channel *channel_by_fd(const struct agent *a, int fd) /* NULL: there is none */
+static inline struct channel *channel_by_fd(const struct agent *a, int fd) /* nullptr: there is none */
 {
 	return (struct channel *)loan_by_fd(&a->loans->table, LOANS_OF(LOAN_CHANNEL), fd);
 }
@@ -145,7 +145,7 @@ uint64_t channel_room_left(const struct channel *c);
 bool channel_is_writable(const struct channel *c);
 int channel_put(struct agent *a, struct channel *c, struct wire_bytes content) _must_check_; /* it has been answered */
 int channel_send_kept(struct agent *a, struct channel *c) _must_check_; /* home, with what is sent next */
-/* The guest does something that others may notice: by that channel, or NULL. */
+/* The guest does something that others may notice: by that channel, or nullptr. */
 int channels_before_effect(struct agent *a, const struct channel *by) _must_check_;
 int channel_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_ROOM */
 

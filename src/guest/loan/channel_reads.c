@@ -67,7 +67,7 @@ static void on_tell(void *arg)
 	struct agent *a = arg;
 	struct channel *c;
 
-	a->loans->channels->tell = NULL;
+	a->loans->channels->tell = nullptr;
 	for (size_t i = 0; (c = channel_next(a, &i));) {
 		channel_close_window(a, c);
 		if (c->in.position > c->in.told && tell_now(a, c, 0) < 0)

@@ -121,7 +121,7 @@ int channel_room(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_channel_room m;
 	int r = wire_channel_room_decode(&m, body, n);
-	struct channel *c = r < 0 ? NULL : channel_by_id(a, m.loan);
+	struct channel *c = r < 0 ? nullptr : channel_by_id(a, m.loan);
 
 	if (!c)
 		return r;

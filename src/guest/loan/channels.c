@@ -106,8 +106,8 @@ static bool take_ring(struct agent *a, struct channel *c)
 		c->in.shows = (c->in.ring = ring_take(a, RING_BYTES));
 	if (c->in.ring)
 		return true;
-	p = mmap(NULL, RING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	c->in.ring = p == MAP_FAILED ? NULL : p;
+	p = mmap(nullptr, RING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	c->in.ring = p == MAP_FAILED ? nullptr : p;
 	return c->in.ring;
 }
 

@@ -32,7 +32,7 @@ void content_release(struct agent *a, const struct content *c)
 
 bool content_keep_all(struct agent *a, struct content *c, uint64_t size)
 {
-	uint8_t *ring = size <= RING_MOST ? ring_take(a, size) : NULL;
+	uint8_t *ring = size <= RING_MOST ? ring_take(a, size) : nullptr;
 
 	if (!ring)
 		return false;

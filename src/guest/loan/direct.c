@@ -44,7 +44,7 @@ struct direct_file *direct_by_number(const struct agent *a, int fd)
 {
 	struct loan *l = loan_by_fd(&a->loans->table, LOANS_DIRECT, fd);
 
-	return l && l->state != LOAN_OFFERED ? direct_of(l) : NULL;
+	return l && l->state != LOAN_OFFERED ? direct_of(l) : nullptr;
 }
 
 bool loans_have_direct(const struct agent *a)
@@ -158,7 +158,7 @@ static int read_position(const struct agent *a, int fd, uint64_t *ret)
 		;
 	if (n < 5 || strncmp(text, "pos:", 4) != 0)
 		return -EIO;
-	*ret = strtoull(text + 4, NULL, 10);
+	*ret = strtoull(text + 4, nullptr, 10);
 	return 0;
 }
 
@@ -309,7 +309,7 @@ static bool may_be_in_file(const struct guest_thread *g)
 	       (g->call.phase == CALL_NONE || g->call.phase == CALL_WAITS_HERE);
 }
 
-/* True: no thread is in a call on a direct file, or can begin one. caller: waits for our answer; or NULL. */
+/* True: no thread is in a call on a direct file, or can begin one. caller: waits for our answer; or nullptr. */
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller)
 {
 	bool first = !a->loans->direct->closing, quiet = true;
@@ -334,7 +334,7 @@ void direct_make_due(struct agent *a, struct direct_file *f)
 		return;
 	f->loan.state = LOAN_RECALLED;
 	threads_note_lease(a);
-	(void)direct_close_gate(a, NULL);
+	(void)direct_close_gate(a, nullptr);
 	a->loans_due = true;
 }
 
@@ -353,7 +353,7 @@ int loans_go_on(struct agent *a)
 {
 	int r;
 
-	if (!a->loans->direct || !a->loans->direct->closing || !direct_close_gate(a, NULL))
+	if (!a->loans->direct || !a->loans->direct->closing || !direct_close_gate(a, nullptr))
 		return 0;
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct guest_thread *g = a->threads[i];
@@ -429,7 +429,7 @@ static void on_look(void *arg)
 	uint64_t bytes = 0;
 	struct stat st;
 
-	all->look = NULL;
+	all->look = nullptr;
 	loans_mind_term(a);
 	for (size_t i = 0; (f = direct_next(a, &i));) {
 		if (f->kind != DIRECT_TEMPORARY)

@@ -28,10 +28,10 @@
 #define FIRST_PAUSE_NS (5 * NSEC_PER_SEC)
 #define SETTLED_SECONDS 60 /* the clock of a file's server may be behind ours */
 
-/* The thread whose call the offer follows from. NULL: another one may move, close or share the file just now. */
+/* The thread whose call the offer follows from. nullptr: another one may move, close or share the file just now. */
 static const struct guest_thread *find_caller(const struct agent *a, const struct direct_file *f)
 {
-	const struct guest_thread *caller = NULL;
+	const struct guest_thread *caller = nullptr;
 
 	for (size_t i = 0; i < a->threads_n; i++) {
 		const struct guest_thread *g = a->threads[i];
@@ -40,10 +40,10 @@ static const struct guest_thread *find_caller(const struct agent *a, const struc
 		if (c->phase == CALL_AT_HOME && c->seq == f->seq)
 			caller = g;
 		else if (g->fork.active || (c->phase == CALL_AT_HOME && direct_needs_home(a, f, c->nr, c->args)))
-			return NULL;
+			return nullptr;
 		for (size_t k = 0; g != caller && c->phase == CALL_AT_HOME && k < f->loan.fds_n; k++) {
 			if (sysc_names(c->nr, c->args, f->loan.fds[k]))
-				return NULL;
+				return nullptr;
 		}
 	}
 	return caller;
@@ -145,7 +145,7 @@ static void tell_no_temporary(struct agent *a, int error)
 static bool has_changed_lately(const struct agent *a, const struct stat *st)
 {
 	return st->st_ctime >
-	       MIN(time(NULL), agent_clock_now(a, CLOCK_REALTIME) / (int64_t)NSEC_PER_SEC) - SETTLED_SECONDS;
+	       MIN(time(nullptr), agent_clock_now(a, CLOCK_REALTIME) / (int64_t)NSEC_PER_SEC) - SETTLED_SECONDS;
 }
 
 static int parse_grant(const struct agent *a, struct direct_file *f, const struct loan_grant *m)
@@ -214,7 +214,7 @@ int direct_content(struct agent *a, const uint8_t *body, size_t n)
 	struct direct_file *f;
 	int r = wire_direct_content_decode(&m, body, n);
 
-	f = r < 0 ? NULL : direct_of(loan_by_id(&a->loans->table, LOANS_DIRECT, m.file));
+	f = r < 0 ? nullptr : direct_of(loan_by_id(&a->loans->table, LOANS_DIRECT, m.file));
 	if (!f) /* it was refused */
 		return r;
 	if (f->loan.state != LOAN_OFFERED || m.at > DIRECT_TEMPORARY_MOST)

@@ -57,7 +57,7 @@ static bool may_be_end(const struct agent *a, const struct direct_file *f, off_t
 bool loans_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done)
 {
 	const struct sysc_transfer t = sysc_transfer(nr);
-	struct direct_file *f = a->maker ? NULL : direct_by_number(a, (int)args[0]);
+	struct direct_file *f = a->maker ? nullptr : direct_by_number(a, (int)args[0]);
 
 	if (!f || !(t.reads || t.writes) || !done || done >= CALL_MOST || done >= bytes_asked(a, t.vector, args))
 		return false;

@@ -35,7 +35,7 @@ struct direct {
 	struct loop_watch *look;
 };
 
-static inline struct direct_file *direct_of(struct loan *l) /* or NULL */
+static inline struct direct_file *direct_of(struct loan *l) /* or nullptr */
 {
 	return (struct direct_file *)l;
 }
@@ -51,7 +51,8 @@ static inline size_t direct_count(const struct agent *a)
 }
 
 /* direct.c. An `id` is that of a call in which a thread waits. */
-struct direct_file *direct_by_number(const struct agent *a, int fd); /* NULL: none, or its content is still to come */
+struct direct_file *direct_by_number(const struct agent *a,
+				     int fd); /* nullptr: none, or its content is still to come */
 void direct_set_gate(struct agent *a);
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller);
 int direct_put_at(struct agent *a, uint64_t id, int fd, int number) _must_check_;

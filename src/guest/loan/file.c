@@ -114,7 +114,7 @@ static void on_look(void *arg)
 	rings_trim(a);
 	if (a->loans->cache)
 		blocks_rest(a->loans->cache);
-	a->loans->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : NULL;
+	a->loans->look = direct ? loop_add_timer(a->loop, clock_mono_ns() + LOOK_NS, on_look, a) : nullptr;
 	if (a->state == AGENT_RUNNING)
 		(void)agent_send(a);
 }
@@ -181,7 +181,7 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 	forget_file(a, f);
 	r = writes_flush(a);
 	if (r == 0)
-		r = loan_put_return(link_out(a->link), id, LOAN_CLOSED, NULL);
+		r = loan_put_return(link_out(a->link), id, LOAN_CLOSED, nullptr);
 	return r < 0 ? r : answer_value(a, req->id, 0);
 }
 
@@ -282,18 +282,18 @@ struct guest_file *lent_new(struct agent *a, struct loan l)
 {
 	_cleanup_free_ struct guest_file *f = loan_count(&a->loans->table, LOANS_FILES) < FILES_MOST
 						  ? calloc(1, sizeof(*f))
-						  : NULL;
+						  : nullptr;
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	f->loan = l;
 	f->direct = f->twin.fd = -1;
 	f->used_ns = clock_mono_ns();
 	if (loan_add(&a->loans->table, &f->loan) < 0)
-		return NULL;
+		return nullptr;
 	if (l.kind == LOAN_READ && !(f->content.ring = ring_take(a, RING_BYTES))) {
 		loan_remove(&a->loans->table, &f->loan);
-		return NULL;
+		return nullptr;
 	}
 	return take_ptr(f);
 }

@@ -35,7 +35,7 @@ static void on_wake(void *arg)
 {
 	struct agent *a = arg;
 
-	a->loans->channels->wake = NULL;
+	a->loans->channels->wake = nullptr;
 	a->loans_due = true;
 }
 

@@ -79,7 +79,7 @@ struct scan {
 	unsigned quick; /* whole parts that it has lately read in a short time */
 	unsigned timed; /* for so many parts more it is taken to read clocks */
 	uint64_t fits; /* so many bytes can come and be read while a part holds; 0: not known */
-	struct loop_watch *timer; /* closes the window; NULL: none is open */
+	struct loop_watch *timer; /* closes the window; nullptr: none is open */
 	struct guest_file *shown; /* by that */
 	bool with_position; /* it answers read() and lseek(), too */
 };
@@ -94,13 +94,13 @@ struct signal_loan {
 
 struct loans {
 	struct loan_table table;
-	struct direct *direct; /* NULL: none were offered yet */
+	struct direct *direct; /* nullptr: none were offered yet */
 	struct signal_loan signals;
 	struct loop_watch *timer; /* what was written is sent by then */
-	struct loan *writes; /* has opened the window for writing; NULL: it is closed */
+	struct loan *writes; /* has opened the window for writing; nullptr: it is closed */
 	bool mixed; /* that takes other descriptors, too */
 	uint64_t written; /* bytes of all answered writes */
-	struct long_call *long_call; /* that is under way; NULL: none */
+	struct long_call *long_call; /* that is under way; nullptr: none */
 	struct loop_watch *tell; /* the positions of shared files */
 	struct loop_watch *look; /* closes those for reading */
 	struct pace reading, writing; /* move them, and the one for writing */
@@ -120,16 +120,16 @@ struct loans {
 	} term;
 	struct channels *channels;
 	struct scan scan;
-	struct blocks *cache; /* NULL: there is none */
+	struct blocks *cache; /* nullptr: there is none */
 	bool cache_tried;
 };
 
-static inline struct guest_file *file_of(struct loan *l) /* or NULL */
+static inline struct guest_file *file_of(struct loan *l) /* or nullptr */
 {
 	return (struct guest_file *)l;
 }
 
-static inline struct guest_file *lent_by_fd(const struct agent *a, int fd) /* NULL: there is none */
+static inline struct guest_file *lent_by_fd(const struct agent *a, int fd) /* nullptr: there is none */
 {
 	return file_of(loan_by_fd(&a->loans->table, LOANS_FILES, fd));
 }
@@ -152,7 +152,7 @@ int file_take(struct agent *a, const struct loan_grant *m) _must_check_;
 int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
 int file_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events) _must_check_;
 int file_give_back(struct agent *a, struct loan *l) _must_check_; /* frees it */
-struct guest_file *lent_new(struct agent *a, struct loan l); /* NULL: there is no room for it */
+struct guest_file *lent_new(struct agent *a, struct loan l); /* nullptr: there is no room for it */
 void lent_before_message(struct agent *a); /* that may tell the guest that a file of /mfs was written */
 bool lent_has_written_since(const struct agent *a, uint64_t seq); /* ahead, since that call went home */
 bool lent_look_soon(struct agent *a); /* at leases and open windows. False: out of memory */
@@ -175,7 +175,7 @@ int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 void scans_close_window(struct agent *a); /* before the guest may learn or do anything */
-/* content.data is NULL if home has confirmed a guess. */
+/* content.data is nullptr if home has confirmed a guess. */
 int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);

@@ -16,11 +16,11 @@
 #include <stdatomic.h>
 
 static const struct kind {
-	/* LOAN_GRANT; NULL: its first data bring it. Returns LOAN_USED, why it goes back at once, or -errno. */
+	/* LOAN_GRANT; nullptr: its first data bring it. Returns LOAN_USED, why it goes back at once, or -errno. */
 	int (*take)(struct agent *a, const struct loan_grant *m);
 	int (*serve)(struct guest_thread *g, const struct seccomp_notif *req,
 		     struct loan *l); /* as in answer/answer.h */
-	/* Before a trip, for a call or NULL. It may change the events. If it goes on, home is brought up to date. */
+	/* Before a trip, for a call or nullptr. It may change the events. If it goes on, home is brought up to date. */
 	int (*sync)(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events);
 	int (*give_back)(struct agent *a, struct loan *l); /* that goes with what is sent next */
 } kinds[LOAN_KIND__MAX] = {
@@ -41,7 +41,7 @@ struct loans *loans_new(void)
 {
 	_cleanup_free_ struct loans *all = calloc(1, sizeof(*all));
 
-	return all && (all->channels = calloc(1, sizeof(*all->channels))) ? take_ptr(all) : NULL;
+	return all && (all->channels = calloc(1, sizeof(*all->channels))) ? take_ptr(all) : nullptr;
 }
 
 struct loans *loans_after_fork(struct loans *of_maker)
@@ -58,7 +58,7 @@ static struct loan *loan_of_call(struct loans *all, const struct seccomp_notif *
 	enum sysc_meaning is = call_is(req);
 
 	if (is == SYSC_IS_SIGACTION || is == SYSC_IS_SIGMASK)
-		return all->signals.signals ? &all->signals.loan : NULL;
+		return all->signals.signals ? &all->signals.loan : nullptr;
 	return loan_by_fd(&all->table, LOANS_ALL, (int)req->data.args[0]);
 }
 
@@ -74,7 +74,7 @@ int loans_serve(struct guest_thread *g, const struct seccomp_notif *req)
 		r = waits_serve(g, req);
 	else if (r == CALL_PASSES && call_is(req) == SYSC_IS_EPOLL_CTL)
 		r = entries_control(g, req);
-	l = r == CALL_PASSES ? loan_of_call(all, req) : NULL;
+	l = r == CALL_PASSES ? loan_of_call(all, req) : nullptr;
 	if (l && l->state != LOAN_OFFERED) {
 		bool counts = !(LOANS_OF(l->kind) & (LOANS_DIRECT | LOANS_OF(LOAN_SIGNALS) | LOANS_OF(LOAN_CHANNEL)));
 
@@ -111,12 +111,12 @@ int loans_before_trip(struct agent *a, const struct seccomp_notif *req)
 		return 0;
 	r = writes_flush(a);
 	if (r == 0)
-		r = channels_before_effect(a, NULL);
+		r = channels_before_effect(a, nullptr);
 	if (r == 0)
 		r = settle_loans(a, ~(LOANS_DIRECT | LOANS_OF(LOAN_SIGNALS)), req);
 	if (r == 0)
-		r = settle_loans(a, LOANS_OF(LOAN_SIGNALS), NULL);
-	(void)window_close_signals(a, NULL);
+		r = settle_loans(a, LOANS_OF(LOAN_SIGNALS), nullptr);
+	(void)window_close_signals(a, nullptr);
 	all->locks |= req && call_is(req) == SYSC_IS_LOCK;
 	/* A child may have what home has opened, but not told yet. */
 	if (req && sysc_leaves((unsigned)req->data.nr, call_args(req), -1) == SYSC_LEAVES_NOTHING)
@@ -131,7 +131,7 @@ int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m)
 		return m->ret;
 	reads_note_reply(g->a);
 	waits_note_reply(g, m->ret);
-	if (channels_before_effect(g->a, NULL) < 0) /* another thread may have written meanwhile */
+	if (channels_before_effect(g->a, nullptr) < 0) /* another thread may have written meanwhile */
 		agent_end(g->a, 1, "out of memory");
 	writes_send_soon(g->a);
 	return long_call_replied(g, m->ret);
@@ -206,7 +206,7 @@ int loans_event(struct agent *a, enum loans_event event)
 		return writes_flush(a);
 	case LOANS_FAULT:
 		r = end_loans(a, LOAN_AT_FAULT);
-		(void)window_close_signals(a, NULL);
+		(void)window_close_signals(a, nullptr);
 		return r < 0 ? r : 0;
 	case LOANS_FORK:
 		if (a->clock->page)
@@ -236,7 +236,7 @@ uint64_t loans_direct_bytes(struct agent *a)
 
 int loan_refuse(struct agent *a, uint32_t id, enum loan_how how)
 {
-	int r = loan_put_return(link_out(a->link), id, how, NULL);
+	int r = loan_put_return(link_out(a->link), id, how, nullptr);
 
 	threads_note_lease(a);
 	return r < 0 ? r : agent_send(a);
@@ -261,7 +261,7 @@ static int take_recall(struct agent *a, const uint8_t *body, size_t n)
 	struct loan *l;
 	int r = wire_loan_recall_decode(&m, body, n);
 
-	l = r < 0 ? NULL : loan_by_id(&a->loans->table, LOANS_ALL, m.loan);
+	l = r < 0 ? nullptr : loan_by_id(&a->loans->table, LOANS_ALL, m.loan);
 	if (l)
 		r = kinds[l->kind].give_back(a, l);
 	return r < 0 ? r : agent_send(a); /* that it was closed may still wait */

@@ -22,7 +22,7 @@ enum loans_event {
 	LOANS_SAVED, /* and their registers are saved */
 };
 
-struct loans *loans_new(void); /* NULL: out of memory */
+struct loans *loans_new(void); /* nullptr: out of memory */
 struct loans *loans_after_fork(struct loans *of_maker); /* the same for the agent of a child; closes its copies */
 
 /* These two return as in answer/answer.h. The first sees each call; the second those that no CALL can carry. */
@@ -30,7 +30,7 @@ int loans_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_c
 int loans_accept_long(struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted) _must_check_;
 /* Sends LONG_CALL for a call that the previous function has accepted, once it is in CALL_AT_HOME. */
 int loans_send_long(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-/* This call is next for home, which then has all as the guest sees it. NULL: a question that is no call. */
+/* This call is next for home, which then has all as the guest sees it. nullptr: a question that is no call. */
 int loans_before_trip(struct agent *a, const struct seccomp_notif *req) _must_check_;
 int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m); /* returns the call's result */
 /* Home has answered an epoll_wait(), perhaps only for the descriptors that are not lent. As in answer/answer.h. */

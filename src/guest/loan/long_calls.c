@@ -70,7 +70,7 @@ int loans_send_long(struct guest_thread *g, const struct seccomp_notif *req)
 int loans_accept_long(struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted)
 {
 	const struct sysc_transfer t = sysc_transfer((unsigned)req->data.nr);
-	_cleanup_free_ struct long_call *c = NULL;
+	_cleanup_free_ struct long_call *c = nullptr;
 	struct agent *a = g->a;
 
 	if (call_is(req) == SYSC_IS_RECEIVE && req->data.args[2] > LONG_LEAST &&
@@ -119,12 +119,12 @@ int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req)
 	return answer_later(g, CALL_NEEDS_TURN, req, 0);
 }
 
-/* NULL: it is over. */
+/* nullptr: it is over. */
 static struct long_call *call_of(const struct agent *a, uint64_t seq)
 {
 	struct long_call *c = a->loans->long_call;
 
-	return c && c->seq == seq ? c : NULL;
+	return c && c->seq == seq ? c : nullptr;
 }
 
 static void end_call(struct agent *a)
@@ -147,8 +147,8 @@ int64_t long_call_replied(struct guest_thread *g, int64_t ret)
 int long_refused(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_long_refused m;
-	const struct long_call *c = wire_long_refused_decode(&m, body, n) < 0 ? NULL : call_of(a, m.seq);
-	struct guest_thread *g = c ? thread_of_tid(a, c->tid) : NULL;
+	const struct long_call *c = wire_long_refused_decode(&m, body, n) < 0 ? nullptr : call_of(a, m.seq);
+	struct guest_thread *g = c ? thread_of_tid(a, c->tid) : nullptr;
 	int r;
 
 	if (!g)
@@ -166,7 +166,7 @@ int long_asked(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_long_part part = {0};
 	struct wire_long_ask m;
-	struct long_call *c = wire_long_ask_decode(&m, body, n) < 0 ? NULL : call_of(a, m.seq);
+	struct long_call *c = wire_long_ask_decode(&m, body, n) < 0 ? nullptr : call_of(a, m.seq);
 	uint32_t bytes;
 	uint8_t *to;
 	int r;
@@ -188,7 +188,7 @@ int long_asked(struct agent *a, const uint8_t *body, size_t n)
 int long_part(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_long_part m;
-	struct long_call *c = wire_long_part_decode(&m, body, n) < 0 ? NULL : call_of(a, m.seq);
+	struct long_call *c = wire_long_part_decode(&m, body, n) < 0 ? nullptr : call_of(a, m.seq);
 	int r;
 
 	if (!c || c->writes || m.content.len > c->places.bytes - c->done)

@@ -24,7 +24,7 @@ int positions_told(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_file *f;
 	int r = wire_loan_sync_decode(&m, body, n);
 
-	f = r < 0 || m.what != LOAN_SYNC_POSITION ? NULL : lent_by_id(a, m.loan);
+	f = r < 0 || m.what != LOAN_SYNC_POSITION ? nullptr : lent_by_id(a, m.loan);
 	if (!f)
 		return r;
 	if (f->loan.kind == LOAN_READ)
@@ -76,7 +76,7 @@ static void on_tell(void *arg)
 {
 	struct agent *a = arg;
 
-	a->loans->tell = NULL;
+	a->loans->tell = nullptr;
 	if (tell_shared(a) < 0)
 		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);

@@ -121,7 +121,7 @@ static uint64_t move_window(struct agent *a, struct guest_file *f)
 		return 0;
 	bytes = note_position(a, f, position);
 	if (!bytes || !content_reaches(c, position)) {
-		window_show_next(a, f->loan.fd, NULL);
+		window_show_next(a, f->loan.fd, nullptr);
 		return 0;
 	}
 	until = content_plan(c, position, 0, f->size);
@@ -141,7 +141,7 @@ static void on_stride(void *arg)
 	struct guest_file *f;
 	bool open = false;
 
-	p->timer = NULL;
+	p->timer = nullptr;
 	for (size_t i = 0; (f = lent_next(a, LOANS_OF(LOAN_READ), &i));) {
 		uint64_t bytes = move_window(a, f);
 
@@ -184,12 +184,12 @@ int reads_same(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_file_same m;
 	int r = wire_file_same_decode(&m, body, n);
-	struct guest_file *f = r < 0 ? NULL : lent_by_id(a, m.file);
+	struct guest_file *f = r < 0 ? nullptr : lent_by_id(a, m.file);
 
 	if (!f)
 		return r;
 	if (f->loan.kind != LOAN_READ)
-		return scans_content(a, f, (struct wire_bytes){NULL, m.bytes});
+		return scans_content(a, f, (struct wire_bytes){nullptr, m.bytes});
 	if (m.round == f->content.round) /* else the ring may have other bytes there by now */
 		content_confirm(&f->content, m.at, m.bytes);
 	a->loans_due = true;

@@ -96,7 +96,7 @@ static void on_broken(void *arg)
 	struct short_cut *x = arg;
 	struct agent *a = x->a;
 
-	x->timer = NULL;
+	x->timer = nullptr;
 	if (channel_give_back(a, &x->c->loan) < 0)
 		agent_end(a, 1, "out of memory");
 	(void)agent_send(a);
@@ -129,7 +129,7 @@ bool short_cut_send(struct channel *c, const struct wire_channel_bytes *m)
 
 	if (!short_cut_is_open(c) || wire_channel_bytes_encode(m, link_out(x->link)) < 0)
 		return false;
-	r = link_flush(x->link, NULL);
+	r = link_flush(x->link, nullptr);
 	if (r < 0 && r != -EAGAIN)
 		note_broken(x);
 	else
@@ -156,7 +156,7 @@ static void receive(struct short_cut *x, bool readable)
 	int r = 1;
 
 	while (r > 0 && (!x->next.content.len || place_next(x)) && (readable || link_pending(x->link))) {
-		r = link_recv(x->link, &h, &body, NULL);
+		r = link_recv(x->link, &h, &body, nullptr);
 		if (r > 0 && (h.type != WIRE_CHANNEL_BYTES || !channel_reads(x->c) ||
 			      wire_channel_bytes_decode(&x->next, body, h.length) < 0))
 			r = -EPROTO;
@@ -177,7 +177,7 @@ void short_cut_go_on(struct channel *c)
 static void on_link(void *arg, int fd, uint32_t events)
 {
 	struct short_cut *x = arg;
-	int r = events & EPOLLOUT ? link_flush(x->link, NULL) : 0;
+	int r = events & EPOLLOUT ? link_flush(x->link, nullptr) : 0;
 
 	if ((r < 0 && r != -EAGAIN) || (events & (EPOLLERR | EPOLLHUP)))
 		note_broken(x);
@@ -207,7 +207,7 @@ static void on_late(void *arg)
 {
 	struct short_cut *x = arg;
 
-	x->timer = NULL;
+	x->timer = nullptr;
 	give_up(x, "the two hosts do not reach each other");
 }
 
@@ -217,7 +217,7 @@ static void on_dialled(void *arg, struct link *l, const struct err *e)
 {
 	struct short_cut *x = arg;
 
-	x->dial = NULL;
+	x->dial = nullptr;
 	x->link = l;
 	if (l)
 		open_link(x);
@@ -234,7 +234,7 @@ static void dial_other(void *arg)
 				   x->deadline_ns, x->a->run_dir};
 	struct err e = {0};
 
-	x->timer = NULL;
+	x->timer = nullptr;
 	x->state = CUT_DIALS;
 	x->dial = dial_new(x->a->loop, &to, on_dialled, x, &e);
 	if (!x->dial)
@@ -303,7 +303,7 @@ static bool ask_daemon(struct short_cut *x)
 	char path[200];
 
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", x->a->run_dir);
-	x->daemon = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+	x->daemon = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 	if (x->daemon < 0 || wire_helper_again_encode(&m, &b) < 0 ||
 	    sock_send_fd(x->daemon, buf_head(&b), b.len, -1) < 0)
 		return false;
@@ -315,7 +315,7 @@ int short_cut_offered(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_channel_short_cut m;
 	int r = wire_channel_short_cut_decode(&m, body, n);
-	struct channel *c = r < 0 ? NULL : channel_by_id(a, m.loan);
+	struct channel *c = r < 0 ? nullptr : channel_by_id(a, m.loan);
 	struct short_cut *x;
 
 	if (!c)

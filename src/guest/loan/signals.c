@@ -106,7 +106,7 @@ static void on_term(void *arg)
 {
 	struct agent *a = arg;
 
-	a->loans->signals.timer = NULL;
+	a->loans->signals.timer = nullptr;
 	if (signal_loan_end_now(a) < 0)
 		agent_end(a, 1, "out of memory");
 }

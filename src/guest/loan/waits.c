@@ -101,7 +101,7 @@ static int judge_channel(struct guest_thread *g, struct channel *c, short events
 static int judge_one(struct guest_thread *g, size_t i, bool waits)
 {
 	const struct pollfd *p = &list.v[i];
-	struct loan *l = p->fd < 0 ? NULL : loan_by_fd(&g->a->loans->table, LOANS_ALL, p->fd);
+	struct loan *l = p->fd < 0 ? nullptr : loan_by_fd(&g->a->loans->table, LOANS_ALL, p->fd);
 	enum verdict v;
 
 	list.found[i] = 0;

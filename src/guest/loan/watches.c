@@ -31,17 +31,17 @@ static struct watch *find_watch(const struct agent *a, int fd)
 {
 	const struct channels *all = a->loans->channels;
 
-	return (size_t)fd < all->watches_n ? &all->watches[fd] : NULL;
+	return (size_t)fd < all->watches_n ? &all->watches[fd] : nullptr;
 }
 
-/* NULL: there is no room for it. */
+/* nullptr: there is no room for it. */
 static struct watch *place_for(struct agent *a, int fd)
 {
 	struct channels *all = a->loans->channels;
 	struct watch *v = table_with_fd(all->watches, &all->watches_n, sizeof(*v), fd);
 
 	if (!v)
-		return NULL;
+		return nullptr;
 	all->watches = v;
 	return &v[fd];
 }

@@ -35,7 +35,7 @@ static void on_write_time(void *arg)
 {
 	struct agent *a = arg;
 
-	a->loans->timer = NULL;
+	a->loans->timer = nullptr;
 	(void)agent_send(a);
 }
 
@@ -97,7 +97,7 @@ static int put_written(struct agent *a, struct guest_file *f, struct wire_file_w
 	f->trial -= f->trial > 0;
 	if (!m->placed && f->has_position)
 		f->told = f->position += m->content.len;
-	r = channels_before_effect(a, NULL);
+	r = channels_before_effect(a, nullptr);
 	return r < 0 ? r : wire_file_write_encode(m, link_out(a->link));
 }
 
@@ -145,7 +145,7 @@ static int put_window(struct agent *a, struct window_writes *all)
 
 	while (r == 0 && window_next_write(all, &w)) {
 		struct guest_file *f = lent_by_fd(a, w.fd);
-		struct channel *c = f ? NULL : channel_by_fd(a, w.fd);
+		struct channel *c = f ? nullptr : channel_by_fd(a, w.fd);
 
 		if (c && c->turn.in_window && w.content.len) {
 			stats_window(a, SYS_write, w.fd, w.content.len, false);
@@ -189,7 +189,7 @@ static void on_flush(void *arg);
 
 static int64_t position_behind(struct loan *l, struct window_writes all)
 {
-	const struct guest_file *f = l->kind == LOAN_CHANNEL ? NULL : file_of(l);
+	const struct guest_file *f = l->kind == LOAN_CHANNEL ? nullptr : file_of(l);
 	uint64_t position = f ? f->position : 0;
 	struct window_write w;
 
@@ -235,7 +235,7 @@ static void on_flush(void *arg)
 	struct agent *a = arg;
 	uint64_t before = a->loans->written, ns = a->loans->writing.every_ns;
 
-	a->loans->writing.timer = NULL;
+	a->loans->writing.timer = nullptr;
 	if (!a->loans->writes)
 		return;
 	if (move_window(a, a->loans->writes) < 0)

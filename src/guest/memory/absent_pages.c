@@ -45,7 +45,7 @@ void absent_fail_calls(struct agent *a, uint64_t page)
 
 	for (size_t i = 0; i < a->threads_n; i++)
 		any |= a->threads[i]->fault_page == page && is_in_call(a->threads[i]);
-	v = any ? reallocarray(a->poisoned, a->poisoned_n + 1, sizeof(*v)) : NULL;
+	v = any ? reallocarray(a->poisoned, a->poisoned_n + 1, sizeof(*v)) : nullptr;
 	if (!v)
 		return;
 	a->poisoned = v;

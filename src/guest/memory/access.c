@@ -164,7 +164,7 @@ static const struct image_vma *mapping_for(const struct agent *a, uint64_t addr)
 			return nullptr;
 		return v->end - (addr & ~(IMAGE_PAGE - 1)) <= a->b.head.limit_stack ? v : nullptr;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Returns true if all bytes of the range allow at least one of the accesses in `prot`. */
@@ -199,7 +199,7 @@ int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret)
 {
 	if (a->maps_fd < 0)
 		a->maps_fd = maps_query_open(main_tracee(a)->pid);
-	return a->maps_fd < 0 ? a->maps_fd : maps_query(a->maps_fd, addr, NULL, ret);
+	return a->maps_fd < 0 ? a->maps_fd : maps_query(a->maps_fd, addr, nullptr, ret);
 }
 
 /* Advances *at to the end of the writable mapping that contains it. */
@@ -284,7 +284,7 @@ bool agent_wait_for_memory(uint64_t *until)
 {
 	if (!has_time(until))
 		return false;
-	(void)poll(NULL, 0, SHORT_POLL_MS);
+	(void)poll(nullptr, 0, SHORT_POLL_MS);
 	return true;
 }
 

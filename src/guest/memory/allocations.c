@@ -34,7 +34,7 @@ static uint64_t bytes_of(unsigned nr, const uint64_t args[6])
 
 static bool is_granted(uint64_t bytes, int flags)
 {
-	void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_ANONYMOUS | flags, -1, 0);
+	void *p = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_ANONYMOUS | flags, -1, 0);
 
 	if (p == MAP_FAILED)
 		return false;
@@ -68,7 +68,7 @@ bool allocation_is_too_vast(unsigned nr, const uint64_t args[6], pid_t guest, in
 	if (bytes < SYSC_LARGE_BYTES || pages_can_skip(pagemap_fd) ||
 	    proc_read_status(guest, "VmData", kib, sizeof(kib)) < 0)
 		return false;
-	return sparse_is_too_much(pagemap_fd, bytes + (strtoull(kib, NULL, 10) << 10));
+	return sparse_is_too_much(pagemap_fd, bytes + (strtoull(kib, nullptr, 10) << 10));
 }
 
 bool allocation_needs_home(unsigned nr, const uint64_t args[6])

@@ -53,7 +53,7 @@ static struct twin *find_twin(const struct twins *all, uint32_t file)
 		if (all->v[i].file == file)
 			return &all->v[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 void dedup_forget(struct agent *a, uint32_t file)
@@ -101,7 +101,7 @@ static void make_room(struct agent *a)
 		dedup_forget(a, t->file);
 }
 
-/* NULL: there is no room. */
+/* nullptr: there is no room. */
 static struct twin *add_twin(struct agent *a, uint32_t file)
 {
 	struct twins *all = a->twins;
@@ -109,9 +109,9 @@ static struct twin *add_twin(struct agent *a, uint32_t file)
 
 	if (all->n == TWINS_MOST)
 		make_room(a);
-	v = all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
+	v = all->n < TWINS_MOST ? reallocarray(all->v, all->n + 1, sizeof(*v)) : nullptr;
 	if (!v)
-		return NULL;
+		return nullptr;
 	all->v = v;
 	v[all->n] = (struct twin){.file = file, .here.fd = -1};
 	return &v[all->n++];
@@ -244,7 +244,7 @@ int dedup_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
 static uint64_t fill_run(struct agent *a, uint64_t addr, uint64_t pages)
 {
 	const struct image_vma *v = maps_find(&a->b.ahead, addr);
-	struct twin *t = v && v->file ? find_twin(a->twins, v->file) : NULL;
+	struct twin *t = v && v->file ? find_twin(a->twins, v->file) : nullptr;
 	uint64_t end;
 
 	if (!t || addr % IMAGE_PAGE)

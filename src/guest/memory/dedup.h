@@ -26,6 +26,6 @@ int dedup_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* 
 /* Home has just mapped a file of that number, which may have been another one's. */
 void dedup_forget(struct agent *a, uint32_t file);
 void dedup_forget_maker(struct agent *a); /* in the agent of a child: no answer is for us */
-struct twins *dedup_new(void); /* NULL: out of memory */
+struct twins *dedup_new(void); /* nullptr: out of memory */
 
 #endif

@@ -116,7 +116,7 @@ static int send_changed(struct agent *a)
 static bool holds_lock(struct agent *a)
 {
 	for (size_t i = 0; !a->freeze && exclusive_shm_needs_order(a) && i < a->threads_n; i++) {
-		void *list = NULL;
+		void *list = nullptr;
 		size_t len;
 
 		if (syscall(SYS_get_robust_list, a->threads[i]->t.pid, &list, &len) == 0 &&

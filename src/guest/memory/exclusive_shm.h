@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-struct alone *exclusive_shm_new(void); /* NULL: out of memory */
+struct alone *exclusive_shm_new(void); /* nullptr: out of memory */
 /* The guest has come and does not run yet: where are such files? Their mappings are changed at home only. */
 int exclusive_shm_begin(struct agent *a) _must_check_;
 /* Before anything is said that the guest may have done after writing there: home writes it, too. 1: it is written all

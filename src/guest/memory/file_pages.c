@@ -59,7 +59,7 @@
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
-	struct agent *a; /* whose memory it is; NULL: it has ended */
+	struct agent *a; /* whose memory it is; nullptr: it has ended */
 	uint64_t start, end;
 	bool ahead; /* nobody needed them when they were asked for */
 	uint64_t needed_ns; /* since when somebody waits for one; 0: nobody does */
@@ -138,7 +138,7 @@ static struct agent_asked *request_of(struct agent *a, uint64_t addr)
 		if (p->asked[i].a == owner_of(a) && addr >= p->asked[i].start && addr < p->asked[i].end)
 			return &p->asked[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool file_page_is_awaited(struct agent *a, uint64_t addr)
@@ -150,7 +150,7 @@ void file_pages_forget(struct agent *a)
 {
 	for (size_t i = 0; i < a->file_pages->asked_n; i++) {
 		if (a->file_pages->asked[i].a == a)
-			a->file_pages->asked[i].a = NULL;
+			a->file_pages->asked[i].a = nullptr;
 	}
 }
 
@@ -286,7 +286,7 @@ void agent_on_fault(void *arg, int fd, uint32_t events)
 			return;
 		absent_note_fault(a, msg.arg.pagefault.feat.ptid, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
 		if (agent_request_pages(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
-			(void)!agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
+			(void)!agent_bring_home(a, nullptr, REASON_GUEST_FAULT, 0,
 						"a page of a file could not be fetched");
 		request_for_maker(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
 	}
@@ -305,7 +305,7 @@ static void on_maker_end(void *arg, int fd, uint32_t events)
 	(void)fd;
 	(void)events;
 	loop_remove(a->family->maker_watch);
-	a->family->maker_watch = NULL;
+	a->family->maker_watch = nullptr;
 	if (watch_faults(a) < 0)
 		agent_end(a, 1, "out of memory");
 	agent_fault_again(a);
@@ -430,7 +430,7 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 	if (!asked.ahead && (m.error || !m.data.len)) {
 		/* Beyond the end of the file: at home the same instruction raises the same SIGBUS. */
 		absent_fail_calls(a, asked.start);
-		return agent_bring_home(a, NULL, REASON_GUEST_FAULT, 0,
+		return agent_bring_home(a, nullptr, REASON_GUEST_FAULT, 0,
 					"it touched a page that its file does not have");
 	}
 	if (!asked.ahead)

@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-struct file_pages *file_pages_new(void); /* NULL: out of memory */
+struct file_pages *file_pages_new(void); /* nullptr: out of memory */
 void file_pages_forget_maker(struct agent *a); /* in the agent of a child: no answer is for us */
 /* Starts to serve the guest's page faults. The link must be up, as the pages come by it. */
 int agent_serve_faults(struct agent *a) _must_check_;

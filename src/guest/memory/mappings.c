@@ -165,7 +165,7 @@ static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags,
 
 int mappings_read(struct agent *a, struct image_maps *m)
 {
-	return read_mappings(a, m, false, NULL);
+	return read_mappings(a, m, false, nullptr);
 }
 
 void mappings_note_file(struct agent *a)
@@ -195,7 +195,7 @@ int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_m
 	}
 	maps_close(&m->reader);
 	if (r == 0)
-		r = m->spoilt ? read_mappings(a, &m->ahead, true, NULL) : translate_mappings(a, &m->ahead, NULL);
+		r = m->spoilt ? read_mappings(a, &m->ahead, true, nullptr) : translate_mappings(a, &m->ahead, nullptr);
 	if (r < 0)
 		maps_release(&m->ahead);
 	*ret = &m->ahead;

@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-struct mappings *mappings_new(void); /* NULL: out of memory */
+struct mappings *mappings_new(void); /* nullptr: out of memory */
 int mappings_read(struct agent *a, struct image_maps *m) _must_check_; /* without their flags */
 /* With their flags, while the guest still runs. -EAGAIN: the time is up, and the next call reads on. Else *ret is valid
  * until the next of these calls; it is empty after -EIO. */

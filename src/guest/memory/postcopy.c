@@ -196,7 +196,7 @@ static void end_postcopy(struct agent *a)
 {
 	loop_remove(a->postcopy->watch);
 	loop_remove(a->postcopy->quiet);
-	a->postcopy->watch = a->postcopy->quiet = NULL;
+	a->postcopy->watch = a->postcopy->quiet = nullptr;
 	a->paging_listener->all_arrived(a);
 	buf_release(&a->postcopy->asked);
 	(void)close(a->postcopy->uffd);
@@ -382,7 +382,7 @@ static void on_quiet(void *arg)
 {
 	struct agent *a = arg;
 
-	a->postcopy->quiet = NULL;
+	a->postcopy->quiet = nullptr;
 	a->postcopy->idle = false;
 	/* Other processes may be what starves the guest. So some pages are requested after each pause, however little
 	 * the guest has run meanwhile. */
@@ -458,7 +458,7 @@ static void read_events(struct agent *a)
 void postcopy_await_change(struct agent *a)
 {
 	read_events(a);
-	(void)nanosleep(&(struct timespec){.tv_nsec = CHANGE_NS}, NULL);
+	(void)nanosleep(&(struct timespec){.tv_nsec = CHANGE_NS}, nullptr);
 	read_events(a);
 }
 
@@ -592,7 +592,7 @@ void postcopy_finish(struct agent *a)
 {
 	a->postcopy->idle = false;
 	a->postcopy->foreseen = 0;
-	while (a->postcopy->spills ? requests_open(a->postcopy) > 0 : a->postcopy->watch != NULL)
+	while (a->postcopy->spills ? requests_open(a->postcopy) > 0 : a->postcopy->watch != nullptr)
 		wait_for_some(a);
 }
 
@@ -687,7 +687,7 @@ int postcopy_give(struct agent *a, const uint8_t *body, size_t n)
 
 bool postcopy_absent(const struct agent *a, uint64_t addr, uint64_t n)
 {
-	const struct missing_part *p = a->postcopy->watch ? missing_from(&a->postcopy->missing, addr) : NULL;
+	const struct missing_part *p = a->postcopy->watch ? missing_from(&a->postcopy->missing, addr) : nullptr;
 
 	return p && p->start < addr + n;
 }

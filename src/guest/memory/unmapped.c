@@ -148,7 +148,7 @@ static uint32_t list_gaps(const struct image_maps *needed, struct wire_page_run 
 int unmapped_tell(struct agent *a)
 {
 	_cleanup_(maps_release) struct image_maps needed = {0};
-	_cleanup_free_ struct wire_page_run *gaps = NULL;
+	_cleanup_free_ struct wire_page_run *gaps = nullptr;
 	struct wire_unmapped m = {.question = unmapped.question};
 	int r;
 

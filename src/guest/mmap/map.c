@@ -123,7 +123,7 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 	if (!fixed && !hint && !shared && (*ret = room_nearby(a, len)) != 0)
 		return 1;
 	maps_init(&m);
-	r = maps_read(&m, main_tracee(a)->pid, false, NULL);
+	r = maps_read(&m, main_tracee(a)->pid, false, nullptr);
 	/* The ranges that other threads are about to map are not free either. */
 	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
 		const struct agent_call *c = &a->threads[i]->call;
@@ -254,10 +254,10 @@ static int map_here(struct guest_thread *g)
 	if (r < 0)
 		return r;
 	g->t.syscall_ip = agent_own_call(a);
-	g->t.meanwhile = a->postcopy->watch ? postcopy_meanwhile : NULL;
+	g->t.meanwhile = a->postcopy->watch ? postcopy_meanwhile : nullptr;
 	g->t.meanwhile_arg = a;
 	r = map_range(g, &error);
-	g->t.meanwhile = NULL;
+	g->t.meanwhile = nullptr;
 	g->t.syscall_ip = 0;
 	if (r == 0)
 		r = maps_replace(&a->b.target, &(struct image_vma){.start = c->args[0],

@@ -66,7 +66,7 @@ struct sysc_range shared_objects_span(const struct agent *a)
 
 static bool closes_one(const struct agent *a, unsigned nr, const uint64_t args[6])
 {
-	const struct image_vma *v = nr == SYS_munmap ? maps_find(&a->b.target, args[0]) : NULL;
+	const struct image_vma *v = nr == SYS_munmap ? maps_find(&a->b.target, args[0]) : nullptr;
 
 	return v && (v->flags & VMA_AT_HOME) && args[0] == v->start && v->end - v->start - args[1] < IMAGE_PAGE;
 }
@@ -98,7 +98,7 @@ static int settle(struct agent *a)
 {
 	int r = exclusive_shm_tell(a);
 
-	return r != 0 ? r : loans_before_trip(a, NULL);
+	return r != 0 ? r : loans_before_trip(a, nullptr);
 }
 
 static int ask_home(struct guest_thread *g)
@@ -125,7 +125,7 @@ static int ask_home(struct guest_thread *g)
 static bool uses_robust_mutex(struct guest_thread *g)
 {
 	struct robust_list_head head;
-	void *list = NULL;
+	void *list = nullptr;
 	size_t len;
 
 	if (syscall(SYS_get_robust_list, g->t.pid, &list, &len) < 0)
@@ -218,7 +218,7 @@ int object_fault(struct guest_thread *g)
 int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_object_accessed m;
-	struct guest_thread *g = wire_object_accessed_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
+	struct guest_thread *g = wire_object_accessed_decode(&m, body, n) < 0 ? nullptr : thread_of_tid(a, m.tid);
 	int r;
 
 	if (!g || g->phase != THREAD_REMOTE_ACCESS)
@@ -236,7 +236,7 @@ int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_semaphore_words m;
-	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? NULL : thread_of_tid(a, m.tid);
+	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? nullptr : thread_of_tid(a, m.tid);
 	struct shared_objects *told = a->objects;
 
 	if (!g)

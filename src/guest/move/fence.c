@@ -48,11 +48,12 @@ static int make_uffd(void)
 /* An empty, read-only root without /proc, /dev or anything else. */
 static int empty_root(void)
 {
-	if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+	if (mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) < 0 ||
 	    mount("none", "/proc", "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,nr_inodes=2,mode=0555") < 0 ||
 	    chdir("/proc") < 0 || mkdir("old", 0700) < 0 || syscall(SYS_pivot_root, ".", "old") < 0 || chdir("/") < 0 ||
 	    umount2("/old", MNT_DETACH) < 0 || rmdir("/old") < 0 ||
-	    mount(NULL, "/", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) < 0)
+	    mount(nullptr, "/", nullptr, MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, nullptr) <
+		0)
 		return -errno;
 	return 0;
 }
@@ -93,7 +94,7 @@ static int become_guest(uid_t uid)
 	(void)setrlimit(RLIMIT_DATA, &unlimited);
 	(void)setrlimit(RLIMIT_AS, &unlimited);
 	(void)setrlimit(RLIMIT_FSIZE, &unlimited);
-	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, NULL) < 0 || setresgid(uid, uid, uid) < 0 ||
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || setgroups(0, nullptr) < 0 || setresgid(uid, uid, uid) < 0 ||
 	    setresuid(uid, uid, uid) < 0)
 		return -errno;
 	/* Only now, as a change of ids resets both. A collector of cores would ignore RLIMIT_CORE. */
@@ -179,7 +180,7 @@ const char *fence_namespace_error(int error)
 static int say_failure(const struct report *m, struct err *e)
 {
 	int error = m->error == -EACCES ? EPERM : -m->error; /* AppArmor's word for it */
-	const char *remedy = error == steps[m->step].forbidden ? steps[m->step].remedy : NULL;
+	const char *remedy = error == steps[m->step].forbidden ? steps[m->step].remedy : nullptr;
 
 	return err_set(e, m->error, "%s: %s%s%s", steps[m->step].failure,
 		       m->step == STEP_NAMESPACES ? fence_namespace_error(-m->error) : strerror(-m->error),

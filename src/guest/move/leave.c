@@ -101,10 +101,10 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	} else if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
 		sparse_mark(&m, t->pid, a->pagemap);
-		c.brought = a->track ? NULL : &a->b.brought;
+		c.brought = a->track ? nullptr : &a->b.brought;
 		c.unguarded = !mappings_may_be_guarded(a);
-		c.ahead = a->freeze == FREEZE_PRECOPIED ? &a->precopy : NULL;
-		c.held = held ? &a->postcopy->missing : NULL;
+		c.ahead = a->freeze == FREEZE_PRECOPIED ? &a->precopy : nullptr;
+		c.held = held ? &a->postcopy->missing : nullptr;
 		if (proc_read_stat(t->pid, &st) == 0)
 			h->bytes = (uint64_t)st.rss_pages * IMAGE_PAGE;
 		c.postcopy = a->freeze == FREEZE_POSTCOPY && h->bytes >= CAPTURE_BIG_BYTES && !a->postcopy->spills;
@@ -163,7 +163,7 @@ void agent_freeze(struct agent *a, enum freeze_kind how)
 	for (size_t i = 0; i < a->threads_n; i++) {
 		struct guest_thread *g = a->threads[i];
 
-		prompt_raise(g->t.pid, NULL);
+		prompt_raise(g->t.pid, nullptr);
 		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_EXITING && tracee_interrupt(&g->t) < 0) {
 			agent_on_stop(a);
 			break;

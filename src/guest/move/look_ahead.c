@@ -63,7 +63,7 @@ static void on_turn(void *arg)
 	struct agent *a = arg;
 	int r = look_until(a, clock_mono_ns() + SLICE_NS);
 
-	a->look_ahead->timer = r == -EAGAIN ? loop_add_timer(a->loop, 0, on_turn, a) : NULL;
+	a->look_ahead->timer = r == -EAGAIN ? loop_add_timer(a->loop, 0, on_turn, a) : nullptr;
 	if (r < 0 && !a->look_ahead->timer)
 		agent_end(a, 1, "the mappings of guest %d cannot be sent ahead: %s", a->home_pid, strerror(-r));
 }

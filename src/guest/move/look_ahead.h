@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-struct look_ahead *look_ahead_new(void); /* NULL: out of memory */
+struct look_ahead *look_ahead_new(void); /* nullptr: out of memory */
 void look_ahead_forget(struct agent *a); /* in the agent of a child */
 int look_ahead_begin(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_;
 int look_ahead_finish(struct agent *a) _must_check_; /* at once, if one has begun */

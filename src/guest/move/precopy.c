@@ -93,7 +93,7 @@ int precopy_next(struct agent *a)
 	/* The agent has priority over the guest when processors are short (src/base/prompt.h), and home keeps it
 	 * busy. */
 	if (cpu_share_is_starved(a, clock_mono_ns())) {
-		(void)nanosleep(&(struct timespec){.tv_nsec = TURN_NS}, NULL);
+		(void)nanosleep(&(struct timespec){.tv_nsec = TURN_NS}, nullptr);
 		cpu_share_restart(a);
 	}
 	if (a->postcopy->moved) /* Pages written at their old address would overwrite those yet to arrive. */

@@ -59,7 +59,7 @@ static void init_main(int agent)
 	if (dup2(agent, 0) < 0 || (last_pid >= 0 && dup2(last_pid, 1) < 0))
 		_exit(1);
 	(void)syscall(SYS_close_range, last_pid < 0 ? 1 : 2, ~0U, 0);
-	if (own_filter_drop_and_enter(OWN_INIT, NULL) < 0)
+	if (own_filter_drop_and_enter(OWN_INIT, nullptr) < 0)
 		_exit(1);
 	while (recv(0, &next, sizeof(next), 0) == sizeof(next)) {
 		char text[16];
@@ -157,7 +157,7 @@ static int make_full_file(void)
 
 	(void)snprintf(size, sizeof(size), "%u", (unsigned)(VDSO_STUB_SIZE + FAMILY_MAX * IMAGE_PAGE));
 	if (fs < 0 || fsconfig(fs, FSCONFIG_SET_STRING, "size", size, 0) < 0 ||
-	    fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+	    fsconfig(fs, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) < 0)
 		return -errno;
 	mount = fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV);
 	file = mount < 0 ? -1 : openat(mount, "memory", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -190,12 +190,12 @@ static int leave_namespaces(const struct agent *a)
 	return pid < 0 || setns(pid, CLONE_NEWPID) < 0 ? -errno : futex_timeout_leave(a);
 }
 
-/* Why a guest cannot be given threads and children with home's ids; NULL: it can. */
+/* Why a guest cannot be given threads and children with home's ids; nullptr: it can. */
 static const char *lacks_for_ids(void)
 {
 	if (access(LAST_PID, W_OK) < 0)
 		return LAST_PID " cannot be written"; /* or the kernel has no CONFIG_CHECKPOINT_RESTORE */
-	return rights_have(CAP_CHECKPOINT_RESTORE) ? NULL : "godwit-launcher lacks CAP_CHECKPOINT_RESTORE";
+	return rights_have(CAP_CHECKPOINT_RESTORE) ? nullptr : "godwit-launcher lacks CAP_CHECKPOINT_RESTORE";
 }
 
 static void note_drawback(const struct agent *a, const char *for_ids, struct err *ret)
@@ -238,7 +238,7 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	if (init < 0)
 		return err_set(e, -errno, "fork: %s", strerror(errno));
 	a->last_pid = for_ids ? -1 : alive[1];
-	void *closed = mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	void *closed = mmap(nullptr, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 
 	r = make_child(a, e);
 	if (r == 0)
@@ -261,7 +261,7 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	if (r < 0)
 		return err_set(e, r, "the agent cannot be made ready for children of its guest: %s", strerror(-r));
 	/* A call that writes where memory cannot be had fails, instead of waiting for some. */
-	a->batch = mmap(NULL, CAPTURE_BATCH, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	a->batch = mmap(nullptr, CAPTURE_BATCH, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (a->batch == MAP_FAILED || madvise(a->batch, CAPTURE_BATCH, MADV_POPULATE_WRITE) < 0)
 		return err_set(e, -errno, "no memory for sending it on: %s", strerror(errno));
 	if (rights_keep(OWN_AGENT) < 0)

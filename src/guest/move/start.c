@@ -127,7 +127,7 @@ static int make_filter(struct agent *a, struct sock_filter **ret, unsigned *ret_
 /* Installs the filter that the system-call table makes, and takes its listener out of the guest. */
 static int install_filter(struct agent *a, struct err *e)
 {
-	_cleanup_free_ struct sock_filter *filter = NULL;
+	_cleanup_free_ struct sock_filter *filter = nullptr;
 	_cleanup_close_ int pidfd = -1;
 	uint64_t at = a->b.stub + 0x1000;
 	struct sock_fprog prog;

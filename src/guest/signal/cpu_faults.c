@@ -109,8 +109,8 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 	if (a->threads_n == 1 || !v || !v->file)
 		return false;
 	maps_init(&now);
-	is = maps_read(&now, main_tracee(a)->pid, false, NULL) < 0 ||
-	     ((v = maps_find(&now, addr)) != NULL && (v->prot & need));
+	is = maps_read(&now, main_tracee(a)->pid, false, nullptr) < 0 ||
+	     ((v = maps_find(&now, addr)) != nullptr && (v->prot & need));
 	maps_release(&now);
 	return is;
 }

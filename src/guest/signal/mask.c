@@ -77,5 +77,5 @@ void mask_replied(struct guest_thread *g, int64_t ret)
 void mask_forget(struct guest_thread *g)
 {
 	g->mask.state = MASK_UNKNOWN;
-	(void)window_close_signals(g->a, NULL);
+	(void)window_close_signals(g->a, nullptr);
 }

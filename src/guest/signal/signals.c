@@ -41,7 +41,7 @@ static void append_signal(struct guest_signal **list, struct guest_signal *s)
 {
 	while (*list)
 		list = &(*list)->next;
-	s->next = NULL;
+	s->next = nullptr;
 	*list = s;
 }
 

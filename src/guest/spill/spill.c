@@ -66,7 +66,7 @@ static uint64_t resident_bytes(struct agent *a)
 	if (file_read_small(proc_path(main_tracee(a)->pid, "statm"), text, sizeof(text)) <= 0)
 		return 0;
 	(void)strtoull(text, &pages, 10);
-	return strtoull(pages, NULL, 10) * IMAGE_PAGE;
+	return strtoull(pages, nullptr, 10) * IMAGE_PAGE;
 }
 
 static void sample_size(void *arg)
@@ -75,7 +75,7 @@ static void sample_size(void *arg)
 	struct agent_spill *s = a->spill;
 	uint64_t bytes = resident_bytes(a), headroom = MIN(s->budget - MIN(s->budget, bytes), FASTEST);
 
-	s->sampler = NULL;
+	s->sampler = nullptr;
 	s->headroom = headroom;
 	if (bytes > s->budget && a->state == AGENT_RUNNING && !a->freeze && !a->home_asked)
 		a->evicted = REASON_HOST_MEMORY;
@@ -330,7 +330,7 @@ static int drop_pages(struct agent *a, uint64_t start, uint64_t end)
 	t->meanwhile = postcopy_meanwhile;
 	t->meanwhile_arg = a;
 	r = tracee_syscall(t, &ret, SYS_madvise, start, end - start, MADV_DONTNEED, 0, 0, 0);
-	t->meanwhile = NULL;
+	t->meanwhile = nullptr;
 	t->syscall_ip = ip;
 	return r < 0 ? r : (int)ret;
 }

@@ -25,21 +25,21 @@ static struct footprint {
 	uint64_t peak, size_peak; /* without the windows */
 } had;
 
-/* Where its number begins, with the spaces before it. NULL: a process that has ended has no such line. */
+/* Where its number begins, with the spaces before it. nullptr: a process that has ended has no such line. */
 static char *find_figure(char *status, const char *name)
 {
 	char line[16];
 	int n = snprintf(line, sizeof(line), "\n%s:\t", name);
 	char *at = strstr(status, line);
 
-	return at ? at + n : NULL;
+	return at ? at + n : nullptr;
 }
 
 static uint64_t read_figure(char *status, const char *name)
 {
 	const char *at = find_figure(status, name);
 
-	return at ? strtoull(at, NULL, 10) : 0;
+	return at ? strtoull(at, nullptr, 10) : 0;
 }
 
 static uint64_t read_without(char *status, const char *name, uint64_t part)
@@ -75,7 +75,7 @@ static void note_status(const struct agent *a, char *status)
 
 uint64_t footprint_look(struct agent *a)
 {
-	_cleanup_free_ char *status = NULL;
+	_cleanup_free_ char *status = nullptr;
 
 	if (proc_read_status_text(main_tracee(a)->pid, &status) < 0)
 		return a->maker ? 0 : had.peak << 10;

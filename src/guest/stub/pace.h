@@ -9,7 +9,7 @@
 #define PACE_FASTEST_NS NSEC_PER_MSEC
 
 struct pace {
-	struct loop_watch *timer; /* NULL: none. Its function clears this. */
+	struct loop_watch *timer; /* nullptr: none. Its function clears this. */
 	uint64_t since_ns, every_ns; /* it is due at their sum */
 	uint64_t latest_ns; /* to which it may be shifted */
 };

@@ -47,7 +47,7 @@
 
 struct windows {
 	enum { WINDOWS_NONE, WINDOWS_MAPPED, WINDOWS_IMPOSSIBLE } state; /* in the guest */
-	uint8_t *memory; /* our mapping of it all; NULL: not made yet */
+	uint8_t *memory; /* our mapping of it all; nullptr: not made yet */
 	int fd; /* of that, until the guest has it */
 	uint64_t taken, used; /* a bit for each ring; used: it has pages */
 	struct window opened[WINDOWS]; /* as we have left each */
@@ -55,7 +55,7 @@ struct windows {
 
 struct window *windows_table(const struct agent *a)
 {
-	return a->windows && a->windows->state == WINDOWS_MAPPED ? (struct window *)a->windows->memory : NULL;
+	return a->windows && a->windows->state == WINDOWS_MAPPED ? (struct window *)a->windows->memory : nullptr;
 }
 
 static int make_memory(struct agent *a)
@@ -71,7 +71,7 @@ static int make_memory(struct agent *a)
 	fd = memfd_create(NAME, MFD_CLOEXEC);
 	if (fd < 0 || ftruncate(fd, SIZE) < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	table = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	table = mmap(nullptr, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (table == MAP_FAILED)
 		return -errno;
 	for (unsigned i = 0; i < WINDOWS; i++)
@@ -97,7 +97,7 @@ uint8_t *ring_take(struct agent *a, uint64_t bytes)
 	uint64_t rings = rings_for(bytes);
 
 	if (make_memory(a) < 0)
-		return NULL;
+		return nullptr;
 	for (unsigned i = rings > 1 ? SINGLE_RINGS : 0; i < RINGS && rings << i >> i == rings; i++) {
 		if (a->windows->taken & rings << i)
 			continue;
@@ -107,7 +107,7 @@ uint8_t *ring_take(struct agent *a, uint64_t bytes)
 		a->windows->used |= rings << i;
 		return ring_at(a->windows, i);
 	}
-	return NULL;
+	return nullptr;
 }
 
 void ring_release(struct agent *a, const uint8_t *ring, uint64_t bytes)

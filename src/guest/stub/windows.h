@@ -64,7 +64,7 @@ static inline uint64_t ring_wrap(bool whole)
 	return (whole ? RING_MOST : RING_BYTES) - 1;
 }
 
-/* Memory that windows can show, of whole rings side by side. NULL: there is none. */
+/* Memory that windows can show, of whole rings side by side. nullptr: there is none. */
 uint8_t *ring_take(struct agent *a, uint64_t bytes);
 void ring_release(struct agent *a, const uint8_t *ring, uint64_t bytes);
 void rings_trim(struct agent *a); /* the kernel gets the pages of those that nobody has */
@@ -79,17 +79,17 @@ bool window_offer(struct agent *a, const struct seccomp_notif *req, const struct
 bool window_show_signals(struct agent *a, const struct seccomp_notif *req, const struct signals_view *v);
 /* A hold keeps the guest out of an open window until the function below it is called. False: it is in there. */
 bool window_hold(struct agent *a, int fd, uint64_t *ret_position);
-void window_show_next(struct agent *a, int fd, const struct window_view *v); /* NULL: the same */
+void window_show_next(struct agent *a, int fd, const struct window_view *v); /* nullptr: the same */
 bool window_hold_writes(struct agent *a, struct window_writes *ret);
 void window_offer_next(struct agent *a, size_t room, int64_t position);
 /* Each closes it. */
 uint64_t window_position(struct agent *a, int fd); /* where the guest has come to */
 struct window_writes window_written(struct agent *a);
-bool window_close_signals(struct agent *a, struct signals_view *ret); /* ret may be NULL. False: it was not open */
+bool window_close_signals(struct agent *a, struct signals_view *ret); /* ret may be nullptr. False: it was not open */
 
 bool window_next_write(struct window_writes *w, struct window_write *ret); /* false: that was all */
 
-struct window *windows_table(const struct agent *a); /* NULL: there is none */
+struct window *windows_table(const struct agent *a); /* nullptr: there is none */
 /* In bytes: of the guest's addresses, and of the pages that its kernel counts for it. */
 uint64_t windows_size(const struct agent *a);
 uint64_t windows_resident(const struct agent *a);

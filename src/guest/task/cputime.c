@@ -236,12 +236,12 @@ static const struct image_cpu *used_by_clock(struct guest_thread *g, int id)
 	if (id == CLOCK_THREAD_CPUTIME_ID)
 		return used_by_thread(g);
 	if (id >= 0 || (id & 3) == CLOCK_FD)
-		return NULL;
+		return nullptr;
 	if (id & CLOCK_OF_THREAD) {
 		t = pid ? thread_of_tid(g->a, pid) : g;
-		return t ? used_by_thread(t) : NULL;
+		return t ? used_by_thread(t) : nullptr;
 	}
-	return !pid || pid == g->a->home_pid || pid == g->image->tid ? used_by_process(g->a) : NULL;
+	return !pid || pid == g->a->home_pid || pid == g->image->tid ? used_by_process(g->a) : nullptr;
 }
 
 /* Home may answer two threads in a different order from that of their readings. */
@@ -282,7 +282,7 @@ static uint64_t all_of_process(const struct agent *a)
 
 static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
 {
-	const struct image_cpu *c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : NULL;
+	const struct image_cpu *c = id == CLOCK_THREAD_CPUTIME_ID ? used_by_thread(g) : nullptr;
 	int64_t v[2];
 
 	memcpy(v, g->a->cpu_time->home.v, sizeof(v));

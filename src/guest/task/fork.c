@@ -225,7 +225,7 @@ static void await_fork_event(void *arg)
 		(void)!sock_wait(a->uffd, POLLIN, clock_mono_ns() + FORK_EVENT_NS);
 	agent_on_fault(a, a->uffd, EPOLLIN);
 	if (a->threads_n == 1 && (a->family->forked_uffd >= 0 || (g->fork.flags & CLONE_VM)))
-		g->t.meanwhile = NULL;
+		g->t.meanwhile = nullptr;
 }
 
 /* The guest is still in the call afterwards, unless that has failed. */
@@ -240,10 +240,10 @@ static int inject_clone(struct guest_thread *g, const struct guest_fork *f, uint
 	r = thread_next_id(a, f->pid);
 	if (r == 0) {
 		g->t.syscall_ip = agent_own_call(a);
-		g->t.meanwhile = a->uffd >= 0 ? await_fork_event : NULL;
+		g->t.meanwhile = a->uffd >= 0 ? await_fork_event : nullptr;
 		g->t.meanwhile_arg = g;
 		r = tracee_fork_open(&g->t, &error, flags, f->child_tid, a->family->word);
-		g->t.meanwhile = NULL;
+		g->t.meanwhile = nullptr;
 		g->t.syscall_ip = 0;
 	}
 	family_unlock_clone(a);
@@ -320,7 +320,7 @@ static void on_released(void *arg, int fd, uint32_t events)
 
 	(void)events;
 	loop_remove(g->lifeline_watch);
-	g->lifeline_watch = NULL;
+	g->lifeline_watch = nullptr;
 	(void)close(fd);
 	g->lifeline = -1;
 	g->phase = THREAD_NORMAL;
@@ -432,7 +432,7 @@ static int make_child(struct guest_thread *g, const struct guest_fork *f, const 
 		tell_maker(a, f);
 		r = f->young ? preexec_begin(g, f, &child, &own) : park_child(a, &child);
 		if (r == 0 && !f->young)
-			r = give_agent(a, g, f, &child, &own, NULL);
+			r = give_agent(a, g, f, &child, &own, nullptr);
 		if (r < 0)
 			(void)kill(child.pid, SIGKILL);
 		tracee_release(&child);

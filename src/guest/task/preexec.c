@@ -160,7 +160,7 @@ static int lose_young(struct guest_young *y)
 
 int preexec_spare_maker(struct agent *a, int64_t pid, int r)
 {
-	struct guest_young *y = r < 0 && r != -EPROTO ? young_of_home_pid(a, pid) : NULL;
+	struct guest_young *y = r < 0 && r != -EPROTO ? young_of_home_pid(a, pid) : nullptr;
 
 	if (y && r != -ESRCH)
 		log_warn("process %d cannot be looked after, and is ended: %s", y->fork.pid, strerror(-r));
@@ -191,7 +191,7 @@ static void on_age(void *arg)
 	struct agent *a = y->a->maker;
 	int r;
 
-	y->timer = NULL;
+	y->timer = nullptr;
 	if (y->calls != y->calls_seen && ++y->periods < YOUNG_PERIODS)
 		y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	y->calls_seen = y->calls;
@@ -206,7 +206,7 @@ int preexec_wanted(struct agent *a, const uint8_t *body, size_t n)
 	struct guest_young *y;
 	int r = wire_young_wanted_decode(&m, body, n);
 
-	y = r == 0 ? young_of_home_pid(a, m.pid) : NULL;
+	y = r == 0 ? young_of_home_pid(a, m.pid) : nullptr;
 	return y ? young_request_agent(y) : r;
 }
 
@@ -214,7 +214,7 @@ static void on_daemon_time(void *arg)
 {
 	struct guest_young *y = arg;
 
-	y->timer = NULL;
+	y->timer = nullptr;
 	y->phase = YOUNG_STOPPED;
 }
 
@@ -254,7 +254,7 @@ int preexec_hand_on(struct guest_young *y)
 		family_give_back(a, y->fork.slot);
 	}
 	if (r == 0)
-		y->lender = NULL; /* The lender now waits for the new agent. */
+		y->lender = nullptr; /* The lender now waits for the new agent. */
 	forget_young(y);
 	return say_fork_end(a, pid, r);
 }
@@ -308,7 +308,7 @@ void preexec_inherit(struct agent *a, struct guest_young *y)
 	a->actions = take_ptr(y->a->actions);
 	a->poisoned = take_ptr(y->a->poisoned);
 	a->poisoned_n = y->a->poisoned_n;
-	a->young = NULL;
+	a->young = nullptr;
 }
 
 /* ---- its end ---------------------------------------------------------------------------------------------------- */
@@ -438,19 +438,19 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	struct guest_thread *g;
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	*c = *a;
 	c->maker = a;
 	c->actions = actions_new(a->actions);
 	c->maps_fd = -1;
-	c->young = NULL;
-	c->threads = NULL;
+	c->young = nullptr;
+	c->threads = nullptr;
 	c->threads_n = 0;
 	c->home_pid = f->pid;
-	c->cloning = NULL;
+	c->cloning = nullptr;
 	c->freeze = 0;
 	c->stops = c->clone_due = c->home_asked = false;
-	c->poisoned = NULL;
+	c->poisoned = nullptr;
 	c->poisoned_n = 0;
 	maps_init(&c->b.target);
 	buf_init(&c->segments, 0);
@@ -468,7 +468,7 @@ static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, con
 	free(c->actions);
 	maps_release(&c->b.target);
 	free(c);
-	return NULL;
+	return nullptr;
 }
 
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,

@@ -122,7 +122,7 @@ static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
 
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_mem_read, NULL, y->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_mem_read, nullptr, y->a, agent_mem_writable};
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);

@@ -67,7 +67,7 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 	if (r < 0 || n <= 0)
 		return r < 0 ? r : -ESRCH;
 	footprint_mend(a, status);
-	used = agent_cpu_used(a, m->whole ? NULL : g);
+	used = agent_cpu_used(a, m->whole ? nullptr : g);
 	ret->cpu_user_ns = used.user;
 	ret->cpu_sys_ns = used.sys;
 	ret->status = (struct wire_bytes){(const uint8_t *)status, (uint32_t)n};
@@ -77,7 +77,7 @@ static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct
 
 int procfs_asked(struct agent *a, const uint8_t *body, size_t n)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct wire_view_tell out = {0};
 	struct wire_view_ask m;
 	char status[8192];

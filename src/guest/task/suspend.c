@@ -121,7 +121,7 @@ static uint64_t present_order(const struct agent *a)
 	char path[200], text[24];
 
 	(void)snprintf(path, sizeof(path), "%s/" HOLD_FILE, a->run_dir);
-	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10) : 0;
+	return file_read_small(path, text, sizeof(text)) > 0 ? strtoull(text, nullptr, 10) : 0;
 }
 
 static int hold_guest(struct agent *a)

@@ -82,7 +82,7 @@ static uint64_t counter_speed(const struct agent_moment *from, const struct agen
 void agent_clock_init(struct agent *a)
 {
 	struct agent_clock *c = a->clock;
-	uint8_t *p = mmap(NULL, VDSO_STUB_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, 0);
+	uint8_t *p = mmap(nullptr, VDSO_STUB_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, a->memfd, 0);
 
 	c->why_not = p == MAP_FAILED ? "the page of the clocks cannot be mapped" : cpu_counter_bad();
 	if (p == MAP_FAILED)
@@ -147,8 +147,8 @@ static void advance_clocks(struct agent_clock *c)
 	c->boot += ns;
 }
 
-/* Why the counter is not to be used any more, or NULL: the counter of a machine that was moved to another one or put to
- * sleep may have jumped, and a kernel may find out late that its processors disagree. */
+/* Why the counter is not to be used any more, or nullptr: the counter of a machine that was moved to another one or put
+ * to sleep may have jumped, and a kernel may find out late that its processors disagree. */
 static const char *why_counter_fails(const struct agent_clock *c, const struct agent_moment *now)
 {
 	uint64_t since = now->ns - c->last.ns, by;
@@ -160,12 +160,12 @@ static const char *why_counter_fails(const struct agent_clock *c, const struct a
 	if (now->tick <= c->last.tick)
 		return "the processor's counter went back";
 	if (!c->counter)
-		return NULL;
+		return nullptr;
 	off = ticks_to_ns(now->tick - c->last.tick, c->mult) - (int64_t)since;
 	by = (uint64_t)(off < 0 ? -off : off);
 	if (by > since / ASTRAY + now->width + c->last.width)
 		return "the processor's counter does not agree with the kernel's clock";
-	return NULL;
+	return nullptr;
 }
 
 /* Learns the counter's speed. The kernel's clock, and with it the speed, is corrected all the time, but slightly. */

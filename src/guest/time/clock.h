@@ -16,7 +16,7 @@ struct agent_moment {
 struct agent_clock {
 	bool known;
 	bool counter; /* ticks are the counter's, which the guest reads by itself; else ns of our own monotonic clock */
-	const char *why_not; /* the guest asks us: why; NULL when it need not */
+	const char *why_not; /* the guest asks us: why; nullptr when it need not */
 	struct agent_moment first, last; /* of this host */
 	uint64_t tick, mult;
 	int64_t real, mono, boot; /* home's clocks at tick */

@@ -139,7 +139,7 @@ static enum doing doing_of(const struct guest_thread *g)
 	char text[256];
 
 	if (file_read_small(proc_path(g->t.pid, "syscall"), text, sizeof(text)) <= 0 ||
-	    is_wait((unsigned)strtol(text, NULL, 10)))
+	    is_wait((unsigned)strtol(text, nullptr, 10)))
 		return DOING_WAIT;
 	return strncmp(text, "running", 7) == 0 ? DOING_NO_CALL : DOING_OTHER_CALL;
 }

@@ -29,7 +29,7 @@ static bool has_read_link(const struct deputy *d, int fd)
 {
 	char link[FILE_LINK_SIZE], asked[FILE_LINK_SIZE], path[PATH_MAX];
 	size_t n = (size_t)snprintf(link, sizeof(link), FILE_LINK, fd) + 1, len = d->answer.len;
-	const uint8_t *answer = len ? sysc_answer_bytes(buf_head(&d->answer), &len) : NULL;
+	const uint8_t *answer = len ? sysc_answer_bytes(buf_head(&d->answer), &len) : nullptr;
 
 	return answer && buffers_peek(d, sysc_path_argument(d->call.m.nr), asked, n) && memcmp(asked, link, n) == 0 &&
 	       read_path(d->s, fd, path, sizeof(path)) == (ssize_t)len && memcmp(path, answer, len) == 0 &&

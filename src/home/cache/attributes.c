@@ -82,16 +82,16 @@ void attributes_forget(struct names *n)
 {
 	attributes_let_go(n);
 	buf_clear(&n->want);
-	n->idle = NULL;
+	n->idle = nullptr;
 }
 
 static bool has_our_user(const struct shepherd *s)
 {
-	_cleanup_free_ gid_t *ours = NULL;
+	_cleanup_free_ gid_t *ours = nullptr;
 	ssize_t n = proc_read_groups(getpid(), &ours);
 
 	for (size_t i = 0; i < s->threads_n; i++) {
-		_cleanup_free_ gid_t *groups = NULL;
+		_cleanup_free_ gid_t *groups = nullptr;
 		pid_t tid = s->threads[i]->t.pid;
 		uid_t uids[4];
 		gid_t gids[4];
@@ -111,7 +111,7 @@ static struct eyes *open_eyes(const struct shepherd *s)
 	struct eyes *e = calloc(1, sizeof(*e));
 
 	if (!e)
-		return NULL;
+		return nullptr;
 	e->label = -1;
 	e->paths = dentries_new(s->pid);
 	e->same = e->paths && has_our_user(s);
@@ -139,7 +139,7 @@ static void on_idle(void *arg)
 {
 	struct names *n = arg;
 
-	n->idle = n->asked ? loop_add_timer(n->loop, clock_mono_ns() + IDLE_NS, on_idle, n) : NULL;
+	n->idle = n->asked ? loop_add_timer(n->loop, clock_mono_ns() + IDLE_NS, on_idle, n) : nullptr;
 	n->asked = false;
 	if (!n->idle)
 		attributes_let_go(n);
@@ -259,10 +259,10 @@ const struct wire_names *attributes_look(struct names *n, struct deputy *d)
 
 	if (!n->want.len || wire_names_want_decode(&v.want, buf_head(&n->want), n->want.len) < 0 ||
 	    v.want.seq != d->call.m.seq)
-		return NULL;
+		return nullptr;
 	buf_clear(&n->want); /* its bytes stay */
 	if (!inputs_allow_listings(s) || !may_look(n, s))
-		return NULL;
+		return nullptr;
 	v.eyes = n->eyes;
 	v.m = (struct wire_names){.seq = v.want.seq, .facts.items = v.facts};
 	take_sight(&v);

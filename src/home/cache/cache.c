@@ -16,7 +16,7 @@ struct cache *cache_new(void)
 {
 	_cleanup_free_ struct cache *c = calloc(1, sizeof(*c));
 
-	return c && (c->names = attributes_new()) ? take_ptr(c) : NULL;
+	return c && (c->names = attributes_new()) ? take_ptr(c) : nullptr;
 }
 
 void cache_forget(struct shepherd *s)
@@ -33,7 +33,7 @@ void cache_let_go(struct shepherd *s)
 int cache_tell(struct deputy *d, int64_t ret, const struct described *file)
 {
 	struct cache *c = d->s->cache;
-	const struct wire_names *names = NULL;
+	const struct wire_names *names = nullptr;
 	struct answers_look look;
 	int r = 0;
 

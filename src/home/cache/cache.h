@@ -6,7 +6,7 @@
 
 #include "home/core/deputy.h"
 
-struct cache *cache_new(void); /* NULL: out of memory */
+struct cache *cache_new(void); /* nullptr: out of memory */
 void cache_forget(struct shepherd *s); /* in the shepherd of a child: all is its maker's */
 void cache_let_go(struct shepherd *s); /* of all directories, which keep their file system busy */
 /* The deputy has made a call with this result, and its REPLY is next. */

@@ -40,7 +40,7 @@ struct paths {
 	struct directory v[NAMES_SLOTS];
 	uint64_t open, listed;
 	int mounts; /* tells of each change of the process's mounts: proc_pid_mounts(5) */
-	char *mounted; /* its text; NULL: not read since the last change */
+	char *mounted; /* its text; nullptr: not read since the last change */
 	struct buf entries;
 };
 
@@ -50,7 +50,7 @@ struct paths *dentries_new(pid_t pid)
 	const char *path;
 
 	if (!p)
-		return NULL;
+		return nullptr;
 	path = proc_path(pid, "mounts");
 	p->pid = pid;
 	p->mounts = open(path, O_RDONLY | O_CLOEXEC);
@@ -199,7 +199,7 @@ static bool hide_covered(struct paths *p, uint8_t *entries, size_t n)
 	struct names_entry e;
 
 	(void)snprintf(text, sizeof(text), "/proc/%d/mounts", p->pid);
-	if (!p->mounted && file_read_all(text, MOUNTS_MOST, &p->mounted, NULL) < 0)
+	if (!p->mounted && file_read_all(text, MOUNTS_MOST, &p->mounted, nullptr) < 0)
 		return false;
 	for (size_t at = 0; names_entry(entries, n, at, &e); at = e.next) {
 		(void)snprintf(text, sizeof(text), "/%s ", e.name);
@@ -249,7 +249,7 @@ void dentries_learn(struct paths *p, const struct wire_names_want *want, struct 
 		if (p->open & names_bit(asked.slot))
 			n = list_directory(p, asked.slot);
 		if (n >= 0)
-			listings[m->listings.count++] = (struct wire_names_listing){asked.slot, {NULL, (uint32_t)n}};
+			listings[m->listings.count++] = (struct wire_names_listing){asked.slot, {nullptr, (uint32_t)n}};
 	}
 	for (uint32_t i = 0; i < m->listings.count; at += listings[i++].entries.len)
 		listings[i].entries.data = buf_head(&p->entries) + at;

@@ -7,8 +7,8 @@
 #include "wire/names.h"
 #include "wire/wire.h"
 
-struct paths *dentries_new(pid_t pid); /* NULL: out of memory */
-void dentries_free(struct paths *p); /* NULL is legal */
+struct paths *dentries_new(pid_t pid); /* nullptr: out of memory */
+void dentries_free(struct paths *p); /* nullptr is legal */
 /* Closes those that the host has no more, and opens and lists those that it asks for. `listings` has room for
  * NAMES_LEARN_MOST; their entries last until the next time. */
 void dentries_learn(struct paths *p, const struct wire_names_want *want, struct wire_names *m,

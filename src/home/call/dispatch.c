@@ -200,7 +200,7 @@ int call_dispatch_again(struct deputy *d)
 
 int call_after_unmapped(struct shepherd *s, const uint8_t *body, size_t n)
 {
-	struct deputy *waiting = NULL;
+	struct deputy *waiting = nullptr;
 	int r = unmapped_told(s, body, n, &waiting);
 
 	return waiting ? call_dispatch_again(waiting) : r;

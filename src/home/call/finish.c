@@ -56,7 +56,7 @@ static void on_park_end(void *arg)
 {
 	struct deputy *d = arg;
 
-	d->signal_timer = NULL;
+	d->signal_timer = nullptr;
 	if (d->state == DEPUTY_PARKED && deputy_idle(d) < 0)
 		d->s->stop_pending = true; /* The deputy has been killed meanwhile. */
 }
@@ -230,7 +230,7 @@ static int collect_output(struct finish *f)
 		return r;
 	if (fault_point(FAULT_SHEP_REPLY) < 0)
 		deputy_lost(d->s, "fault point shep-reply");
-	f->out = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : NULL, d->answer.len};
+	f->out = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : nullptr, d->answer.len};
 	d->s->bytes_out += f->out.len;
 	return 0;
 }

@@ -34,7 +34,7 @@ static int read_memory(void *ctx, uint64_t addr, void *p, size_t n)
 
 static int next_piece(struct deputy *d, unsigned nr, const uint64_t args[6], uint64_t done, struct sysc_piece *ret)
 {
-	const struct sysc_memory mem = {read_memory, NULL, &d->t};
+	const struct sysc_memory mem = {read_memory, nullptr, &d->t};
 
 	return sysc_rest(nr, args, done, &mem, ret);
 }

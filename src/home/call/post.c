@@ -150,7 +150,7 @@ int mailbox_post(struct deputy *d)
 	d->call.met = 0;
 	if (!waits_at_mailbox(d))
 		return mailbox_resume(d);
-	return syscall(SYS_futex, &slot_of(d)->state, FUTEX_WAKE, 1, NULL, NULL, 0) < 0 ? -errno : 0;
+	return syscall(SYS_futex, &slot_of(d)->state, FUTEX_WAKE, 1, nullptr, nullptr, 0) < 0 ? -errno : 0;
 }
 
 /* Ends the post. The deputy has made `made` rows, and will make no more. */
@@ -177,7 +177,7 @@ struct deputy *mailbox_take(struct shepherd *s)
 		close_post(d, MAILBOX_ROWS);
 		return d;
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool mailbox_ignores(struct deputy *d)

@@ -9,7 +9,8 @@
 bool mailbox_suits(struct deputy *d);
 /* Posts d->call to an attended or prepared mailbox. The deputy first closes what its guest has closed. */
 int mailbox_post(struct deputy *d) _must_check_;
-/* Returns a deputy that has made its posted call, or NULL. That deputy is idle and running, and has d->call.result. */
+/* Returns a deputy that has made its posted call, or nullptr. That deputy is idle and running, and has d->call.result.
+ */
 struct deputy *mailbox_take(struct shepherd *s);
 /* Handles a stop during a posted call. Returns true if it was for an ignored signal, and the deputy has been
  * resumed. */

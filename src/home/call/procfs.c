@@ -73,7 +73,7 @@ struct procfs *procfs_new(void)
 
 	if (p)
 		p->states_fd = task_state_listen();
-	return p && p->states_fd >= 0 ? take_ptr(p) : NULL;
+	return p && p->states_fd >= 0 ? take_ptr(p) : nullptr;
 }
 
 /* ---- the texts that are kept ----------------------------------------------------------------------------------- */
@@ -100,11 +100,11 @@ static bool are_duplicates(const struct shepherd *s, int fd, int other)
 	return syscall(SYS_kcmp, s->pid, s->pid, KCMP_FILE, (unsigned long)fd, (unsigned long)other) == 0;
 }
 
-/* Returns the text for a descriptor at this position, or NULL. A descriptor at the very position of a closed one is
+/* Returns the text for a descriptor at this position, or nullptr. A descriptor at the very position of a closed one is
  * taken for its duplicate. To be sure of that, the shepherd would have to keep the file open. */
 static struct shepherd_view *find_view(struct shepherd *s, int fd, const struct view *v, uint64_t pos)
 {
-	struct shepherd_view *duplicate = NULL, *closed = NULL;
+	struct shepherd_view *duplicate = nullptr, *closed = nullptr;
 
 	for (size_t i = 0; pos && i < ARRAY_SIZE(s->procfs->views); i++) {
 		struct shepherd_view *k = &s->procfs->views[i];
@@ -280,7 +280,7 @@ static int deliver_view(struct deputy *d, struct shepherd_view *k)
 	if (r == -ENOMEM)
 		return call_take_home(d, REASON_CALL_HOME);
 	if (r == 0)
-		r = scatter_text(d, rest ? buf_head(&k->text) + d->view->pos : NULL, rest, &n);
+		r = scatter_text(d, rest ? buf_head(&k->text) + d->view->pos : nullptr, rest, &n);
 	if (r == 0 && n && d->view->moves)
 		r = seek_descriptor(d, d->view->pos + n);
 	if (d->t.stop == TRACEE_ENDED)
@@ -342,7 +342,7 @@ static int leave_to_kernel(struct deputy *d)
 static int deliver_state(struct deputy *d, char state)
 {
 	struct shepherd_view *k = claim_view(d->s, d->view->fd, &d->view->of);
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 
 	/* The shepherd may see more than the process. So it does not read by the process's descriptor, which may be any
 	 * file by now, and only about a process that is still a guest of the same user. */
@@ -385,7 +385,7 @@ static void on_state(void *arg, int fd, uint32_t events)
 static void on_poll(void *arg)
 {
 	struct shepherd *s = arg;
-	struct deputy *given_up = NULL;
+	struct deputy *given_up = nullptr;
 	bool any = false;
 
 	for (size_t i = 0; i < s->threads_n; i++) {
@@ -397,7 +397,7 @@ static void on_poll(void *arg)
 		if (clock_mono_ns() - d->call.started_ns > STATE_NS || !task_state_known(subject_thread(d)))
 			given_up = d;
 	}
-	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + POLL_NS, on_poll, s) : NULL;
+	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + POLL_NS, on_poll, s) : nullptr;
 	if (any && !s->procfs->look)
 		deputy_lost(s, "out of memory");
 	if (given_up)
@@ -420,7 +420,7 @@ static int ask_state(struct deputy *d)
 
 int procfs_watch(struct shepherd *s)
 {
-	s->procfs->look = NULL;
+	s->procfs->look = nullptr;
 	return loop_add_fd(s->loop, s->procfs->states_fd, EPOLLIN, on_state, s) ? 0 : -ENOMEM;
 }
 
@@ -481,7 +481,8 @@ static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct
 	struct shepherd *s = d->s;
 	const struct view *v = &d->view->of;
 	bool figures = v->kind == VIEW_STAT || v->kind == VIEW_STATM || v->kind == VIEW_STATUS;
-	_cleanup_free_ char *text = copy_string(m->text), *status = copy_string(m->status), *own = NULL, *maps = NULL;
+	_cleanup_free_ char *text = copy_string(m->text), *status = copy_string(m->status), *own = nullptr,
+			    *maps = nullptr;
 	struct view_host host = {
 	    .status = status, .running = thread_runs(d, m), .used = {m->cpu_user_ns, m->cpu_sys_ns}};
 	struct view_sizes sizes;
@@ -493,7 +494,7 @@ static int compose_view(struct deputy *d, const struct wire_view_tell *m, struct
 		return buf_append(out, text, m->text.len);
 	r = view_text(v, v->kind == VIEW_SMAPS ? VIEW_SMAPS : VIEW_MAPS, &maps);
 	if (r == 0)
-		r = view_maps(text, maps, s->maps.vdso_start, s->maps.vdso_end, figures ? NULL : out, &sizes);
+		r = view_maps(text, maps, s->maps.vdso_start, s->maps.vdso_end, figures ? nullptr : out, &sizes);
 	if (r == 0 && figures)
 		r = view_text(v, v->kind, &own);
 	if (r == 0 && v->kind == VIEW_STATUS)
@@ -564,13 +565,13 @@ static void note_end(struct shepherd *s, int fd)
 
 static void each_descriptor(struct shepherd *s, void (*fn)(struct shepherd *s, int fd))
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	struct dirent *d;
 
 	dir = opendir(proc_path(s->pid, "fd"));
 	while (dir && (d = readdir(dir))) {
 		if (d->d_name[0] != '.')
-			fn(s, (int)strtol(d->d_name, NULL, 10));
+			fn(s, (int)strtol(d->d_name, nullptr, 10));
 	}
 }
 

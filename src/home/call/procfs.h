@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct procfs *procfs_new(void); /* Returns NULL if memory is short. */
+struct procfs *procfs_new(void); /* Returns nullptr if memory is short. */
 /* Watches for questions and answers of other shepherds, in a new loop. */
 int procfs_watch(struct shepherd *s) _must_check_;
 bool procfs_concerns(struct deputy *d); /* Returns true if the deputy's CALL is for such a file. */

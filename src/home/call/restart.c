@@ -32,7 +32,7 @@ static unsigned true_call(struct deputy *d, const uint64_t args[6])
 		return SYS_restart_syscall;
 	if (args[1] && args[0] >= IMAGE_PAGE)
 		return args[1] < LOWEST_DATA && sysc_row(SYS_poll) ? SYS_poll : SYS_nanosleep;
-	/* poll(NULL, 0, ms) looks the same, except for the size of its third argument. */
+	/* poll(nullptr, 0, ms) looks the same, except for the size of its third argument. */
 	if (!args[1] && args[0] < CLOCK_IDS && args[2] > UINT32_MAX &&
 	    tracee_read(&d->t, args[2], &asked, sizeof(asked)) == 0)
 		return SYS_clock_nanosleep;

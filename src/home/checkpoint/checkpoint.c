@@ -175,7 +175,7 @@ static void on_timer(void *arg)
 	struct checkpoints *c = s->checkpoints;
 	uint64_t next;
 
-	c->timer = NULL;
+	c->timer = nullptr;
 	snapshot_check(s);
 	if (undo_holds(s) && !link_file_fits(s->undo->image)) {
 		(void)snprintf(c->failure, sizeof(c->failure), "%s is short of space", s->directory);
@@ -242,7 +242,7 @@ static int take_image(struct shepherd *s, struct err *e)
 		link_free(s->undo->image);
 		s->undo->image = s->undo->next_image;
 		c->last = (struct checkpoint){s->rss, s->cpu_us, s->cpu_sys_us};
-		s->undo->next_image = NULL;
+		s->undo->next_image = nullptr;
 		link_replay(s->undo->image);
 		r = snapshot_take(s, e);
 	}

@@ -30,7 +30,7 @@ struct checkpoints {
 	char failure[ERR_TEXT_MAX]; /* of the last attempt; "": none */
 };
 
-struct checkpoints *checkpoints_new(struct undo *undo); /* NULL: out of memory */
+struct checkpoints *checkpoints_new(struct undo *undo); /* nullptr: out of memory */
 void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a child's */
 int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINTS */
 int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT */

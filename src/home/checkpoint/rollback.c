@@ -56,7 +56,7 @@ static int stop_all(struct shepherd *s, struct err *e)
 	int r = 0;
 
 	s->state = SHEPHERD_MOVES;
-	s->stopped = NULL;
+	s->stopped = nullptr;
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
 	if (r == 0 && undo_holds(s) && !link_file_is_intact(s->undo->image))
@@ -149,7 +149,7 @@ bool rollback_try(struct shepherd *s)
 		return false;
 	memcpy(l.host, s->host, sizeof(l.host));
 	(void)snprintf(l.why, sizeof(l.why), "%s", why);
-	s->link = NULL; /* nobody is to tell it of a stop */
+	s->link = nullptr; /* nobody is to tell it of a stop */
 	r = stop_all(s, &e);
 	s->link = host;
 	l.printed = s->undo->repeated;

@@ -35,14 +35,14 @@
 void snapshot_check(struct shepherd *s)
 {
 	if (undo_holds(s) && !loans_sharers_sleep(s))
-		undo_note_effect(s, EFFECT_POSITION, NULL);
+		undo_note_effect(s, EFFECT_POSITION, nullptr);
 	appends_check(s);
 	inputs_check(s, INPUTS_SOME);
 }
 
 static int each_descriptor(struct shepherd *s, int (*fn)(struct shepherd *s, int fd))
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	const struct dirent *e;
 	int r = 0;
 
@@ -50,7 +50,7 @@ static int each_descriptor(struct shepherd *s, int (*fn)(struct shepherd *s, int
 	if (!dir)
 		return -errno;
 	while (r == 0 && (e = readdir(dir)))
-		r = e->d_name[0] == '.' ? 0 : fn(s, (int)strtol(e->d_name, NULL, 10));
+		r = e->d_name[0] == '.' ? 0 : fn(s, (int)strtol(e->d_name, nullptr, 10));
 	return r;
 }
 

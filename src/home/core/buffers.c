@@ -167,7 +167,7 @@ static bool place_at_home(struct deputy *d, const struct sysc_kept *p)
 
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end)
 {
-	const struct sysc_kept *p = is_under_way(d) && d->call.in_place ? kept_pointer_of(d) : NULL;
+	const struct sysc_kept *p = is_under_way(d) && d->call.in_place ? kept_pointer_of(d) : nullptr;
 
 	if (!p || !d->call.args[p->arg])
 		return false;
@@ -198,7 +198,7 @@ int buffers_place(struct deputy *d)
 	ssize_t size = seg.len ? sysc_scratch_size(seg.data, seg.len) : 0;
 	ssize_t image = seg.len ? sysc_image_size(seg.data, seg.len) : 0;
 	const struct sysc_kept *kept = kept_pointer_of(d);
-	uint8_t *room = NULL;
+	uint8_t *room = nullptr;
 	int r = 0;
 
 	memcpy(d->call.args, d->call.m.args, sizeof(d->call.args));
@@ -238,9 +238,9 @@ int buffers_place(struct deputy *d)
 static int read_placed(void *ctx, size_t off, void *p, size_t n)
 {
 	struct deputy *d = ctx;
-	const struct sysc_kept *kept = d->call.in_place ? kept_pointer_of(d) : NULL;
+	const struct sysc_kept *kept = d->call.in_place ? kept_pointer_of(d) : nullptr;
 	uint64_t addr = d->call.base + off, at = 0;
-	const uint8_t *room = d->place ? mailbox_buffer(d, &at) : NULL;
+	const uint8_t *room = d->place ? mailbox_buffer(d, &at) : nullptr;
 
 	if (room && at == d->call.base && off <= MAILBOX_BUFFER_BYTES && n <= MAILBOX_BUFFER_BYTES - off) {
 		memcpy(p, room + off, n);

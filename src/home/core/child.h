@@ -21,7 +21,7 @@ struct shepherd_child {
 	struct deputy *young;
 	bool grown; /* The child has been young, so its parent knows of it whatever happens next. */
 	bool keeps; /* The child keeps its parent from moving, and is counted in `lent`. */
-	/* The guest has set these 65 actions, and the deputy has not yet. The array is owned, and may be NULL. */
+	/* The guest has set these 65 actions, and the deputy has not yet. The array is owned, and may be nullptr. */
 	struct shepherd_action *owed;
 };
 

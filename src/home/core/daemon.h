@@ -23,7 +23,7 @@ struct orders {
 	uint64_t started_ns;
 };
 
-struct orders *orders_new(void); /* Returns NULL if memory is short. */
+struct orders *orders_new(void); /* Returns nullptr if memory is short. */
 int orders_connection(const struct shepherd *s); /* Returns -1 while godwitd is away. */
 bool orders_has(const struct shepherd *s, enum order_place which);
 bool orders_want_host(const struct shepherd *s); /* Returns true if the postponed order is for another host. */

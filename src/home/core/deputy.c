@@ -73,7 +73,7 @@ bool call_makes_thread(const struct wire_call *m)
 
 bool exec_under_way(const struct shepherd *s)
 {
-	const struct deputy *d = s->threads_n ? s->threads[0] : NULL;
+	const struct deputy *d = s->threads_n ? s->threads[0] : nullptr;
 
 	return d && d->state == DEPUTY_BUSY && d->call.phase != CALL_DONE &&
 	       sysc_begins_program(d->call.m.nr, d->call.m.args);
@@ -85,7 +85,7 @@ struct deputy *threads_find(struct shepherd *s, pid_t tid)
 		if (s->threads[i]->t.pid == tid)
 			return s->threads[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool threads_signal_held(const struct shepherd *s)

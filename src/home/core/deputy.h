@@ -69,7 +69,7 @@ struct deputy {
 	struct regs idle_regs;
 	/* This timer runs while signals wait unseen: in DEPUTY_PARKED, or for a young process. */
 	struct loop_watch *signal_timer;
-	struct mailbox_place *place; /* This is the deputy's slot in the mailbox, or NULL. */
+	struct mailbox_place *place; /* This is the deputy's slot in the mailbox, or nullptr. */
 	struct prompt_saved prompt; /* The task's priority is saved here while the shepherd drives it step by step. */
 
 	struct { /* This is the guest's present call. */
@@ -137,7 +137,7 @@ struct deputy {
 	int no_stack; /* This signal's handler found no stack, which means SIGSEGV at home; 0 means none. */
 	enum signal_phase signal;
 	siginfo_t held; /* This is valid unless `signal` is SIGNAL_NONE. */
-	struct deputy_signals *signals; /* This and `view` are NULL for a young process. */
+	struct deputy_signals *signals; /* This and `view` are nullptr for a young process. */
 	struct deputy_view *view; /* See call/procfs.c. */
 };
 

@@ -64,7 +64,7 @@ const char *end_take_lost_host(struct shepherd *s)
 	bool lost = s->ending->by_host && s->ending->fate == FATE_LOST;
 
 	s->ending->by_host = false;
-	return lost ? s->ending->why : NULL;
+	return lost ? s->ending->why : nullptr;
 }
 
 void deputy_kill(struct shepherd *s, unsigned reason, const char *why)

@@ -22,7 +22,7 @@ struct ending {
 	bool children_asked, channels_asked; /* Each of these steps is tried only once. */
 };
 
-struct ending *end_new(void); /* Returns NULL if memory is short. */
+struct ending *end_new(void); /* Returns nullptr if memory is short. */
 void end_forget(struct shepherd *s); /* Resets the fate, after a rollback and in the shepherd of a child. */
 /* The guest is gone, so the process gets SIGKILL. */
 [[noreturn]] void deputy_lost(struct shepherd *s, const char *why);
@@ -30,7 +30,7 @@ void end_forget(struct shepherd *s); /* Resets the fate, after a rollback and in
 [[noreturn]] void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why);
 /* The host is lost, but the deputy is intact. The process goes back to its checkpoint, if that holds. */
 [[noreturn]] void host_lost(struct shepherd *s, unsigned reason, const char *why);
-/* Returns the explanation once if host_lost() has set the fate, and otherwise NULL. */
+/* Returns the explanation once if host_lost() has set the fate, and otherwise nullptr. */
 const char *end_take_lost_host(struct shepherd *s);
 /* Works like deputy_lost_for(), but does not wait for an execve(2). */
 [[noreturn]] void deputy_kill(struct shepherd *s, unsigned reason, const char *why);

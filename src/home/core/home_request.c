@@ -32,7 +32,7 @@ void shepherd_want_home_now(struct shepherd *s, unsigned reason)
 		s->request->nr = 0;
 	}
 	loop_remove(s->retry->timer);
-	s->retry->timer = NULL;
+	s->retry->timer = nullptr;
 }
 
 void shepherd_prefer_home(struct shepherd *s, unsigned reason)
@@ -56,7 +56,7 @@ bool shepherd_home_now(const struct shepherd *s)
 void retry_forget(struct shepherd *s)
 {
 	loop_remove(s->retry->timer);
-	s->retry->timer = NULL;
+	s->retry->timer = nullptr;
 	s->retry->failed = 0;
 	s->retry->since_ns = 0;
 }

@@ -36,7 +36,7 @@ struct home_request {
 };
 
 struct retry {
-	struct loop_watch *timer; /* This timer ends the pause between two attempts; NULL means no pause. */
+	struct loop_watch *timer; /* This timer ends the pause between two attempts; nullptr means no pause. */
 	unsigned failed; /* This many attempts have failed. */
 	uint64_t since_ns; /* The first of them failed at this time. */
 };

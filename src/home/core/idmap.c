@@ -121,12 +121,12 @@ static const struct id_map *map_of_line(const struct idmap *o, const char *line)
 {
 	if (strncmp(line, "Uid:", 4) == 0)
 		return &o->uids;
-	return strncmp(line, "Gid:", 4) == 0 || strncmp(line, "Groups:", 7) == 0 ? &o->gids : NULL;
+	return strncmp(line, "Gid:", 4) == 0 || strncmp(line, "Groups:", 7) == 0 ? &o->gids : nullptr;
 }
 
 int idmap_map_status(const struct shepherd *s, char **text)
 {
-	const struct id_map *m = NULL;
+	const struct id_map *m = nullptr;
 	struct buf out;
 	int r = 0;
 

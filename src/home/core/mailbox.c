@@ -39,7 +39,7 @@ void mailbox_release(struct deputy *d)
 {
 	if (d->place)
 		*d->place = (struct mailbox_place){0};
-	d->place = NULL;
+	d->place = nullptr;
 }
 
 void mailbox_forget(struct shepherd *s)
@@ -92,7 +92,7 @@ static int share_memory(const struct shepherd *s, uint8_t **ret)
 		return -errno;
 	if (st.st_size != SIZE)
 		return -EINVAL;
-	p = mmap(NULL, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	p = mmap(nullptr, SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (p == MAP_FAILED)
 		return -errno;
 	*ret = memcpy(p, mailbox_code, mailbox_marks.end);

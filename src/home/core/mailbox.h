@@ -12,7 +12,7 @@
 #define MAILBOX_AT 0x201000000000ULL
 #define MAILBOX_BUFFER_BYTES ((size_t)32 << 10) /* The buffers of one posted call may take this much. */
 
-struct mailbox *mailbox_new(void); /* Returns NULL if memory is short. */
+struct mailbox *mailbox_new(void); /* Returns nullptr if memory is short. */
 /* Drops the mailbox, which no deputy has or may use any more. A return has failed, or this is the shepherd of a
  * child. */
 void mailbox_forget(struct shepherd *s);

@@ -17,7 +17,7 @@ enum { OWN_BLOCKED, OWN_MASK, OWN_RESET, OWN_LENT, OWN_LEFT };
 
 /* What the shepherd knows about one slot. */
 struct mailbox_place {
-	struct deputy *of; /* This is NULL if the slot is free. */
+	struct deputy *of; /* This is nullptr if the slot is free. */
 	enum { BELL_UNTRIED, BELL_RINGS, BELL_MUTE } bell; /* This says whether the deputy may signal the shepherd. */
 	uint64_t stops; /* This was t.stops when the deputy was sent to the slot; 0 means that it has left. */
 	/* In the post, the first `closes` rows close descriptors, and row `call` is the guest's. */
@@ -27,7 +27,7 @@ struct mailbox_place {
 };
 
 struct mailbox {
-	uint8_t *memory; /* This is NULL without a mailbox. */
+	uint8_t *memory; /* This is nullptr without a mailbox. */
 	bool refused;
 	unsigned calls; /* This many calls could have been posted, up to WORTH_IT. */
 	struct mailbox_place places[SLOTS];

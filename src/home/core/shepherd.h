@@ -68,7 +68,7 @@ struct shepherd {
 	/* The main thread is first. The list is empty while the process is at home and untraced. */
 	struct deputy **threads;
 	size_t threads_n;
-	struct deputy *stopped; /* This deputy has stopped while it was waited for, and is handled next; or NULL. */
+	struct deputy *stopped; /* This deputy has stopped while it was waited for, and is handled next; or nullptr. */
 	bool stop_pending; /* A deputy has stopped, and polling will tell which. */
 	bool mail; /* A deputy may have made the call that was posted to it. */
 	struct inspect facts;
@@ -82,7 +82,7 @@ struct shepherd {
 	char address[65]; /* The host's daemon listens at this address. */
 	bool address_in_doubt; /* The link has needed another connection, which the host may have opened. */
 	uint16_t port;
-	struct link *link; /* This leads to the present host, and is NULL at home. */
+	struct link *link; /* This leads to the present host, and is nullptr at home. */
 	struct loop_watch *link_watch;
 	uint64_t heard_ns;
 	bool relaxed; /* prompt_hurry() keeps its state here. */
@@ -113,7 +113,7 @@ struct shepherd {
 	struct ending *ending;
 	struct heartbeat *heartbeat;
 	struct ignored *ignored;
-	struct late_error *late_errors; /* This is NULL without such errors. */
+	struct late_error *late_errors; /* This is nullptr without such errors. */
 	struct leases *leases;
 	struct loans *loans;
 	struct mailbox *mailbox;

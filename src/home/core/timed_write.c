@@ -22,11 +22,11 @@ ssize_t timed_write(int fd, const void *p, size_t n, uint64_t ns)
 	const struct timeval every = {(time_t)(ns / NSEC_PER_SEC), (suseconds_t)(ns % NSEC_PER_SEC / NSEC_PER_USEC)};
 	ssize_t wrote;
 
-	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, nullptr);
 	/* The timer repeats, as its first signal may come before the write. */
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, NULL);
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){every, every}, nullptr);
 	wrote = write(fd, p, n);
 	wrote = wrote < 0 ? -errno : wrote;
-	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+	(void)setitimer(ITIMER_REAL, &(struct itimerval){0}, nullptr);
 	return wrote;
 }

@@ -21,7 +21,7 @@ struct postcopy {
 	bool held; /* The process comes home, and needs only what it has written on its host. */
 	bool changed; /* Such a return has failed once, so the next needs all memory. */
 	int pagemap; /* This is the deputy's pagemap, open while `kept` is set. */
-	struct link *from; /* This leads to an earlier host that still has memory of the guest; or NULL. */
+	struct link *from; /* This leads to an earlier host that still has memory of the guest; or nullptr. */
 	struct loop_watch *from_watch;
 	struct { /* This times the search for another connection to that host. */
 		uint64_t ns, looked_ns;

@@ -85,7 +85,7 @@ static int exchange_hello(struct shepherd *s, struct link *link, uint64_t mig, s
 int shepherd_open_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
 {
 	uint64_t deadline = shepherd_answer_deadline(s);
-	_cleanup_link_ struct link *link = NULL;
+	_cleanup_link_ struct link *link = nullptr;
 	_cleanup_close_ int fd = -1;
 	char address[65], identity[20];
 	int r;

@@ -117,7 +117,7 @@ static void on_late(void *arg)
 {
 	struct next_host *n = arg;
 
-	n->late = NULL;
+	n->late = nullptr;
 	note_failure(n, err_reason(&n->error, REASON_TIMEOUT, -ETIMEDOUT, "the other node did not answer in time"));
 }
 

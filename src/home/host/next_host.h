@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct next_host *next_host_new(void); /* Returns NULL if memory is short. */
+struct next_host *next_host_new(void); /* Returns nullptr if memory is short. */
 void next_host_forget(struct shepherd *s); /* Drops the parent's next host, in the shepherd of a child. */
 
 /* Returns 0 with the link in *ret. Returns 1 if the order is to be carried out again once next_host_is_awaited() is

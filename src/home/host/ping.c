@@ -120,7 +120,7 @@ static void check_connections(void *arg)
 	struct shepherd *s = arg;
 	uint64_t ns;
 
-	s->heartbeat->search = NULL;
+	s->heartbeat->search = nullptr;
 	(void)link_look(s->link); /* shepherd_next() finds the outcome. */
 	ns = postcopy_check_link(s) ? link_search_ns(s->postcopy->from) : UINT64_MAX;
 	if (link_searches(s->link))
@@ -150,7 +150,7 @@ void ping_send(void *arg)
 	bool calm = s->heartbeat->guest_calm && s->calls == s->heartbeat->calls &&
 		    s->heard_ns > s->heartbeat->sent_ns && !s->postcopy->drop;
 
-	s->heartbeat->timer = NULL;
+	s->heartbeat->timer = nullptr;
 	s->mail = true; /* A deputy may have lost the right to signal the shepherd. */
 	s->heartbeat->calm = calm ? s->heartbeat->calm + 1 : 0;
 	s->heartbeat->calls = s->calls;

@@ -115,7 +115,7 @@ static void on_late(void *arg)
 	struct shepherd *s = arg;
 	struct room *r = &s->request->room;
 
-	r->timer = NULL;
+	r->timer = nullptr;
 	if (r->state == ROOM_MEASURES) {
 		room_ask(s);
 		return;
@@ -151,7 +151,7 @@ static void on_shutdown_late(void *arg)
 	struct shepherd *s = arg;
 	struct room *r = &s->request->room;
 
-	r->shutdown_timer = NULL;
+	r->shutdown_timer = nullptr;
 	if (!shepherd_on_disk(s) || !r->called)
 		return;
 	if (orders_connection(s) < 0 && inspect_pending(s->pid, SIGTERM))

@@ -56,14 +56,14 @@ struct channel {
 		bool drains; /* it gets no room until TCP has delivered all, so that the flow can be paired */
 		bool broken; /* nobody reads it any more */
 	} out;
-	struct short_cut *cut; /* NULL: none is sought */
+	struct short_cut *cut; /* nullptr: none is sought */
 };
 
 struct channels {
 	int stirs; /* an epoll set of ours; -1: not needed yet */
 	struct loop_watch *timer;
 	uint64_t timer_ns;
-	struct offers *offers; /* NULL: none are due yet */
+	struct offers *offers; /* nullptr: none are due yet */
 	struct watches *watches; /* the same */
 	bool news; /* something may be due for the host */
 	bool changed; /* since godwitd was told which are lent */

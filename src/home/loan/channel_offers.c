@@ -57,15 +57,15 @@ void offers_forget(struct channels *all)
 	free(take_ptr(all->offers));
 }
 
-/* NULL: there is no room for it. Earlier pointers become invalid. */
+/* nullptr: there is no room for it. Earlier pointers become invalid. */
 static struct usage *usage_of(struct shepherd *s, int fd)
 {
 	struct channels *of = s->loans->channels;
 	struct offers *all = of->offers = of->offers ?: calloc(1, sizeof(*all));
-	struct usage *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : NULL;
+	struct usage *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : nullptr;
 
 	if (!v)
-		return NULL;
+		return nullptr;
 	all->v = v;
 	return &v[fd];
 }
@@ -103,7 +103,7 @@ bool call_spreads(const struct deputy *d)
 void offers_note_call(struct deputy *d)
 {
 	const struct wire_call *m = &d->call.m;
-	struct offers *all = usage_of(d->s, 0) ? d->s->loans->channels->offers : NULL;
+	struct offers *all = usage_of(d->s, 0) ? d->s->loans->channels->offers : nullptr;
 
 	if (!all)
 		return;
@@ -121,7 +121,7 @@ void offers_note_call(struct deputy *d)
 int64_t loans_result(struct deputy *d, int64_t ret)
 {
 	const struct wire_call *m = &d->call.m;
-	struct usage *u = ret == STREAM_RESTORED_ERROR ? usage_of(d->s, (int)m->args[0]) : NULL;
+	struct usage *u = ret == STREAM_RESTORED_ERROR ? usage_of(d->s, (int)m->args[0]) : nullptr;
 
 	if (!u || !u->history.error || descriptor_of(d->s->pid, (int)m->args[0]).ino != u->ino)
 		return ret;
@@ -163,7 +163,7 @@ static int note_result(struct deputy *d, int64_t ret)
 	const struct wire_call *m = &d->call.m;
 	const struct sysc_exchange x = sysc_exchange(m->nr, m->args);
 	struct shepherd *s = d->s;
-	struct usage *u = call_is(m) == SYSC_IS_MAKE && ret >= 0 ? usage_of(s, (int)ret) : NULL;
+	struct usage *u = call_is(m) == SYSC_IS_MAKE && ret >= 0 ? usage_of(s, (int)ret) : nullptr;
 
 	if (u)
 		*u = (struct usage){
@@ -231,7 +231,7 @@ static bool find_owners(struct shepherd *s, const struct descriptors *own)
 	static const int owners[] = {
 	    [END_OWN] = OWNER_GUEST, [END_OF_WAITERS] = OWNER_WAITERS, [END_SHARED] = OWNER_OTHERS};
 	struct offers *all = s->loans->channels->offers;
-	_cleanup_free_ struct sharers_end *ends = sharers_may_look(s) ? calloc(own->n + 1, sizeof(*ends)) : NULL;
+	_cleanup_free_ struct sharers_end *ends = sharers_may_look(s) ? calloc(own->n + 1, sizeof(*ends)) : nullptr;
 	enum sharers_answer answer;
 	size_t n = 0;
 
@@ -265,7 +265,7 @@ static enum sharers_answer others_have(struct shepherd *s, const struct descript
 static enum sharers_answer others_have_set(struct shepherd *s, const struct descriptors *own, int set,
 					   uint64_t started_ns)
 {
-	const struct descriptor *found = NULL;
+	const struct descriptor *found = nullptr;
 
 	for (const struct descriptor *x = own->v; x < own->v + own->n; x++) {
 		if (x->fd == set)

@@ -137,7 +137,7 @@ static int put_written(struct shepherd *s, struct channel *c, const struct wire_
 int channel_written(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_channel_bytes m;
-	struct channel *c = wire_channel_bytes_decode(&m, body, n) < 0 ? NULL : channel_by_id(s, m.loan);
+	struct channel *c = wire_channel_bytes_decode(&m, body, n) < 0 ? nullptr : channel_by_id(s, m.loan);
 	int r;
 
 	if (!c || !c->accepted || !channel_writes(c))
@@ -162,7 +162,7 @@ int channel_written(struct shepherd *s, const uint8_t *body, size_t n)
 int channel_unread(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_channel_unread m;
-	struct channel *c = wire_channel_unread_decode(&m, body, n) < 0 ? NULL : channel_by_id(s, m.loan);
+	struct channel *c = wire_channel_unread_decode(&m, body, n) < 0 ? nullptr : channel_by_id(s, m.loan);
 	struct stream other;
 
 	if (!c || !c->cut || !channel_reads(c))

@@ -150,7 +150,7 @@ static int begin_loan(struct shepherd *s, struct channel *c)
 int channel_taken(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_channel_taken m;
-	struct channel *c = wire_channel_taken_decode(&m, body, n) < 0 ? NULL : channel_by_id(s, m.loan);
+	struct channel *c = wire_channel_taken_decode(&m, body, n) < 0 ? nullptr : channel_by_id(s, m.loan);
 	int r = !c ? -EPROTO : c->accepted ? 0 : begin_loan(s, c);
 
 	if (r == 0)
@@ -249,7 +249,7 @@ static void on_time(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->loans->channels->timer = NULL;
+	s->loans->channels->timer = nullptr;
 	s->loans->channels->news = true;
 }
 

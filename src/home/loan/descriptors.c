@@ -39,13 +39,13 @@ int descriptor_at(int dir, const char *name, struct descriptor *ret)
 	char link[40] = "";
 	struct stat st;
 
-	*ret = (struct descriptor){.fd = (int)strtol(name, NULL, 10), .access = S_IRUSR | S_IWUSR};
+	*ret = (struct descriptor){.fd = (int)strtol(name, nullptr, 10), .access = S_IRUSR | S_IWUSR};
 	if (readlinkat(dir, name, link, sizeof(link) - 1) < 0)
 		return -errno;
 	for (size_t i = 0; !ret->kind && i < ARRAY_SIZE(links); i++)
 		ret->kind = strncmp(link, links[i].begins, strlen(links[i].begins)) ? DESCRIPTOR_OTHER : links[i].kind;
 	if (ret->kind == DESCRIPTOR_PIPE || ret->kind == DESCRIPTOR_SOCKET)
-		ret->ino = strtoull(strchr(link, '[') + 1, NULL, 10);
+		ret->ino = strtoull(strchr(link, '[') + 1, nullptr, 10);
 	if (ret->kind == DESCRIPTOR_PIPE && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
 		ret->access &= st.st_mode;
 	return 0;
@@ -62,7 +62,7 @@ struct descriptor descriptor_of(pid_t pid, int fd)
 	return x;
 }
 
-/* Returns the array with room for one more than n; NULL: out of memory. */
+/* Returns the array with room for one more than n; nullptr: out of memory. */
 static void *grown(void *v, size_t n, size_t size)
 {
 	return n & (n - 1) ? v : reallocarray(v, n ? 2 * n : 1, size);
@@ -70,7 +70,7 @@ static void *grown(void *v, size_t n, size_t size)
 
 static int read_set(pid_t pid, int set, struct descriptors *to)
 {
-	_cleanup_fclose_ FILE *info = NULL;
+	_cleanup_fclose_ FILE *info = nullptr;
 	char line[200];
 
 	(void)snprintf(line, sizeof(line), "/proc/%d/fdinfo/%d", pid, set);
@@ -119,7 +119,7 @@ bool descriptor_set_is_plain(pid_t pid, int set)
 
 int descriptors_read(pid_t pid, struct descriptors *ret)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	const struct dirent *e;
 	int r = 0;
 

@@ -31,12 +31,12 @@ static const struct device *device_at(const struct shepherd *s, int fd)
 	struct stat st;
 
 	if (stat(proc_path(s->pid, "fd/%d", fd), &st) < 0 || !S_ISCHR(st.st_mode) || major(st.st_rdev) != MEM_MAJOR)
-		return NULL;
+		return nullptr;
 	for (size_t i = 0; i < ARRAY_SIZE(devices); i++) {
 		if (devices[i].minor == minor(st.st_rdev))
 			return &devices[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 int devices_offer(struct deputy *d, int fd)

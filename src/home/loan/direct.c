@@ -61,7 +61,7 @@ struct direct *direct_new(void)
 	struct direct *all = calloc(1, sizeof(*all));
 
 	if (!all)
-		return NULL;
+		return nullptr;
 	all->fuse_as_nfs = fault_point(FAULT_SHEP_FUSE) < 0;
 	all->unwatched = fault_point(FAULT_SHEP_UNWATCHED) < 0;
 	return all;
@@ -87,7 +87,7 @@ struct direct_host *direct_find_host(const struct shepherd *s, const struct link
 		if (s->loans->direct->hosts[i].link == link)
 			return &s->loans->direct->hosts[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 void loans_hello(struct shepherd *s, const struct link *link, const char *boot)
@@ -97,8 +97,8 @@ void loans_hello(struct shepherd *s, const struct link *link, const char *boot)
 	char ours[DIRECT_BOOT + 1];
 
 	if (earlier)
-		earlier->link = NULL;
-	*next = (struct direct_host){.link = boot ? link : NULL,
+		earlier->link = nullptr;
+	*next = (struct direct_host){.link = boot ? link : nullptr,
 				     .same_kernel = boot && direct_boot(ours) == 0 && !memcmp(boot, ours, DIRECT_BOOT)};
 }
 
@@ -168,7 +168,7 @@ static int send_offer(struct deputy *d, struct direct_file *f, struct loan_tags 
 	}
 	f->own = -1;
 	if ((f->flags & O_ACCMODE) != O_RDONLY || f->kind == DIRECT_TEMPORARY)
-		undo_note_effect(d->s, EFFECT_DIRECT, NULL);
+		undo_note_effect(d->s, EFFECT_DIRECT, nullptr);
 	loan_set(t, LOAN_TAG_SHARING, f->kind);
 	loan_set(t, LOAN_TAG_UID, getuid());
 	loan_set(t, LOAN_TAG_FLAGS, (uint32_t)f->flags);
@@ -413,7 +413,7 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	struct direct_file *f;
 	int r = wire_direct_content_decode(&m, body, n);
 
-	f = r < 0 ? NULL : (struct direct_file *)loan_by_id(&s->loans->table, LOANS_OF(LOAN_TEMPORARY), m.file);
+	f = r < 0 ? nullptr : (struct direct_file *)loan_by_id(&s->loans->table, LOANS_OF(LOAN_TEMPORARY), m.file);
 	if (!f || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
@@ -472,7 +472,7 @@ static void note_answer(struct shepherd *s, const struct direct_file *f, enum lo
 	if (!host || how == LOAN_NOT_NOW)
 		return;
 	if (how == LOAN_NEVER)
-		host->link = NULL;
+		host->link = nullptr;
 	disk = disk_of(host, f);
 	disk->refused = how != LOAN_NOT_THERE ? 0 : disk->refused + (disk->refused < 20);
 	disk->skip = (1U << disk->refused) / 16;

@@ -6,7 +6,7 @@
 #include "wire/loan_messages.h"
 #include "home/core/shepherd.h"
 
-struct direct *direct_new(void); /* NULL: out of memory */
+struct direct *direct_new(void); /* nullptr: out of memory */
 void direct_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 bool direct_is_single(const struct shepherd *s, int fd); /* surely no other descriptor has that open file */
 bool direct_is_own(const struct shepherd *s, int fd); /* surely no other process has */

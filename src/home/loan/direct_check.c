@@ -74,7 +74,7 @@ static bool host_may_write(const struct shepherd *s, const struct direct_file *f
 
 	if (!hosts_write_there(s, type))
 		return false;
-	return !(f->st.st_mode & (S_ISUID | S_ISGID)) && prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 &&
+	return !(f->st.st_mode & (S_ISUID | S_ISGID)) && prlimit(s->pid, RLIMIT_FSIZE, nullptr, &limit) == 0 &&
 	       limit.rlim_cur == RLIM_INFINITY;
 }
 
@@ -185,7 +185,7 @@ bool direct_may_follow(struct shepherd *s, int fd)
 /* The process's descriptors of the same open file. False: too many, or on a loose file system another open file. */
 static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	const struct dirent *e;
 	struct stat st;
 
@@ -194,7 +194,7 @@ static bool find_numbers(const struct shepherd *s, int fd, struct direct_file *f
 		return true;
 	dir = opendir(proc_path(s->pid, "fd"));
 	while (dir && (e = readdir(dir))) {
-		long other = strtol(e->d_name, NULL, 10), r;
+		long other = strtol(e->d_name, nullptr, 10), r;
 
 		if (e->d_name[0] == '.' || other == fd)
 			continue;

@@ -34,7 +34,7 @@ struct direct_number {
 
 /* The present host, or the one that the process is to move to. */
 struct direct_host {
-	const struct link *link; /* NULL: it opens no files */
+	const struct link *link; /* nullptr: it opens no files */
 	bool same_kernel;
 	struct direct_disk {
 		unsigned refused, skip; /* so often in a row it did not find the file; so many are not offered now */
@@ -53,7 +53,8 @@ struct direct {
 	bool wants_turn; /* the files that are written ahead are on their way back */
 };
 
-struct direct_host *direct_find_host(const struct shepherd *s, const struct link *link); /* NULL: it opens no files */
+struct direct_host *direct_find_host(const struct shepherd *s,
+				     const struct link *link); /* nullptr: it opens no files */
 bool direct_has_number(const struct shepherd *s, int fd);
 
 /* Fills in all that one look at the open file tells. False: it is not for a host. */

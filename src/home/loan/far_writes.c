@@ -21,7 +21,7 @@
 
 static void flush_all(pid_t pid)
 {
-	_cleanup_closedir_ DIR *d = NULL;
+	_cleanup_closedir_ DIR *d = nullptr;
 	const struct dirent *entry;
 	char source[64];
 	uint64_t mount = UINT64_MAX;
@@ -41,7 +41,7 @@ static void flush_all(pid_t pid)
 			       !strncmp(source, TYPE, strlen(TYPE));
 		}
 		if (ours)
-			copy = proc_copy_fd(pid, (int)strtol(entry->d_name, NULL, 10));
+			copy = proc_copy_fd(pid, (int)strtol(entry->d_name, nullptr, 10));
 		(void)copy;
 	}
 }

@@ -58,10 +58,10 @@ struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f)
 	_cleanup_free_ struct shepherd_file *kept = malloc(sizeof(*kept));
 
 	if (!kept)
-		return NULL;
+		return nullptr;
 	*kept = f;
 	kept->lent_ns = clock_mono_ns();
-	return loan_enter(s, &kept->loan) ? take_ptr(kept) : NULL;
+	return loan_enter(s, &kept->loan) ? take_ptr(kept) : nullptr;
 }
 
 /* By the link in /proc: to close a copy of the descriptor might flush the file. */
@@ -85,14 +85,14 @@ bool files_is_lent(const struct shepherd *s, int fd)
 	return lent_by_fd(s, fd) || deferred_names(s, fd);
 }
 
-/* NULL: out of memory. */
+/* nullptr: out of memory. */
 static struct shepherd_uses *uses_of(struct loans *all, int fd)
 {
 	size_t i = (unsigned)fd % USES_MOST, n = MIN(2 * i + 16, USES_MOST);
 	struct shepherd_uses *v = i < all->uses_n ? all->uses : reallocarray(all->uses, n, sizeof(*v));
 
 	if (!v)
-		return NULL;
+		return nullptr;
 	if (i >= all->uses_n) {
 		memset(v + all->uses_n, 0, (n - all->uses_n) * sizeof(*v));
 		all->uses = v;

@@ -51,13 +51,13 @@ static uint64_t number_behind(const char *text, const char *key)
 {
 	const char *at = strstr(text, key);
 
-	return at ? strtoull(at + strlen(key), NULL, 10) : 0;
+	return at ? strtoull(at + strlen(key), nullptr, 10) : 0;
 }
 
 /* 0: it does not wait, or has other threads. */
 static uint64_t switches_of(pid_t pid)
 {
-	_cleanup_free_ char *status = NULL;
+	_cleanup_free_ char *status = nullptr;
 
 	if (proc_read_status_text(pid, &status) < 0 || number_behind(status, "\nThreads:") != 1 || !is_in_wait(pid))
 		return 0;

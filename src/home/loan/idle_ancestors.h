@@ -18,7 +18,7 @@ struct waiters {
 };
 
 struct waiters idle_ancestors_find(pid_t pid); /* from its parent upwards */
-/* That process has the guest's pipe or file. True: it is one of them, and must sleep on. `all` may be NULL. */
+/* That process has the guest's pipe or file. True: it is one of them, and must sleep on. `all` may be nullptr. */
 bool idle_ancestors_excuse(struct waiters *all, pid_t pid);
 bool idle_ancestors_sleep(struct waiters *all); /* none has run since they were found, as of 10 ms ago */
 

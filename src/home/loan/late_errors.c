@@ -89,7 +89,7 @@ void late_errors_note(struct shepherd *s, int fd, int error)
 {
 	struct late_error **at = find(s, fd);
 
-	undo_note_effect(s, EFFECT_WRITE_FAILED, NULL);
+	undo_note_effect(s, EFFECT_WRITE_FAILED, nullptr);
 	log_warn("process %d: what it wrote ahead by descriptor %d is lost: %s", s->pid, fd, strerror(-error));
 	if (*at)
 		return;

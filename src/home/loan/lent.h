@@ -88,13 +88,13 @@ struct loans {
 	size_t uses_n;
 	struct shepherd_wanted wanted[16];
 	struct channels *channels;
-	struct long_call *long_call; /* that is under way; NULL: none */
+	struct long_call *long_call; /* that is under way; nullptr: none */
 	struct reserves reserves;
 	struct sharers sharers;
 	struct file_systems file_systems;
 };
 
-static inline struct shepherd_file *file_of(struct loan *l) /* or NULL */
+static inline struct shepherd_file *file_of(struct loan *l) /* or nullptr */
 {
 	return (struct shepherd_file *)l;
 }
@@ -122,7 +122,7 @@ int loan_recall(struct shepherd *s, struct loan *l) _must_check_; /* once; goes 
 int loans_recall(struct shepherd *s, unsigned kinds) _must_check_;
 
 /* file.c */
-struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f); /* NULL: it cannot be lent */
+struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f); /* nullptr: it cannot be lent */
 bool files_is_lent(const struct shepherd *s, int fd); /* the deputy's position or descriptor may be out of date */
 uint32_t files_system_of(const struct shepherd *s, int fd); /* as file_systems_type() */
 int files_offer(struct deputy *d, int64_t ret) _must_check_;

@@ -36,7 +36,7 @@ struct loans *loans_new(void)
 	_cleanup_free_ struct channels *channels = calloc(1, sizeof(*channels));
 
 	if (!all || !direct || !channels)
-		return NULL;
+		return nullptr;
 	all->direct = take_ptr(direct);
 	all->channels = take_ptr(channels);
 	all->channels->stirs = -1;
@@ -191,7 +191,7 @@ bool loans_are_awaited(const struct shepherd *s)
 static int take_return(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_loan_return m;
-	struct loan *l = wire_loan_return_decode(&m, body, n) < 0 ? NULL
+	struct loan *l = wire_loan_return_decode(&m, body, n) < 0 ? nullptr
 								  : loan_by_id(&s->loans->table, LOANS_ALL, m.loan);
 	struct loan_tags tags;
 
@@ -206,7 +206,7 @@ static int take_return(struct shepherd *s, const uint8_t *body, size_t n)
 static int take_sync(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_loan_sync m;
-	struct shepherd_file *f = wire_loan_sync_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.loan);
+	struct shepherd_file *f = wire_loan_sync_decode(&m, body, n) < 0 ? nullptr : lent_by_id(s, m.loan);
 
 	if (s->state == SHEPHERD_ENDS && (!f || f->loan.kind != LOAN_WRITE))
 		return 0;

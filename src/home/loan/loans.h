@@ -9,9 +9,9 @@
 
 #include "home/core/deputy.h"
 
-struct loans *loans_new(void); /* NULL: out of memory */
+struct loans *loans_new(void); /* nullptr: out of memory */
 void loans_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
-/* The agent at the other end of this link runs on that kernel; NULL: it is to get no direct files. */
+/* The agent at the other end of this link runs on that kernel; nullptr: it is to get no direct files. */
 void loans_hello(struct shepherd *s, const struct link *link, const char *boot);
 int loans_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
 int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose) _must_check_; /* [files] direct */

@@ -180,10 +180,10 @@ int long_called(struct shepherd *s, const uint8_t *body, size_t n)
 	return r < 0 ? r : begin_call(s, c);
 }
 
-/* NULL: it is over, and the host does not know yet. */
+/* nullptr: it is over, and the host does not know yet. */
 static struct long_call *call_of(const struct shepherd *s, uint64_t seq)
 {
-	return s->loans->long_call && s->loans->long_call->m.seq == seq ? s->loans->long_call : NULL;
+	return s->loans->long_call && s->loans->long_call->m.seq == seq ? s->loans->long_call : nullptr;
 }
 
 /* Appends a LONG_PART. Returns its bytes, or -errno. */
@@ -208,7 +208,7 @@ int long_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_long_ask m;
 	int r = wire_long_ask_decode(&m, body, n);
-	struct long_call *c = r < 0 ? NULL : call_of(s, m.seq);
+	struct long_call *c = r < 0 ? nullptr : call_of(s, m.seq);
 	ssize_t got;
 
 	if (!c)
@@ -226,7 +226,7 @@ int long_part(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_long_part m;
 	int r = wire_long_part_decode(&m, body, n);
-	struct long_call *c = r < 0 ? NULL : call_of(s, m.seq);
+	struct long_call *c = r < 0 ? nullptr : call_of(s, m.seq);
 
 	if (!c)
 		return r;

@@ -176,7 +176,7 @@ static void tag_content(struct shepherd *s, struct shepherd_file *f, const char 
 {
 	static uint8_t digest[TWIN_DIGEST];
 	const char *twin = (uint64_t)st->st_size > f->begun_at + SMALL ? dedup_offer(s, f->own, path, st, digest)
-								       : NULL;
+								       : nullptr;
 	struct wire_bytes content;
 
 	f->twin = twin;
@@ -383,7 +383,7 @@ static bool is_right(const struct wire_file_guess *guess, struct wire_bytes cont
 	return content.len == guess->bytes && checksum_fits(&sum, content.data, content.len);
 }
 
-/* guess: or NULL */
+/* guess: or nullptr */
 static int answer_ask(struct shepherd *s, const struct wire_file_ask *m, const struct wire_file_guess *guess)
 {
 	struct shepherd_file *f = lent_by_id(s, m->file);
@@ -421,7 +421,7 @@ int file_asked(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_file_ask m;
 
-	return wire_file_ask_decode(&m, body, n) < 0 ? -EPROTO : answer_ask(s, &m, NULL);
+	return wire_file_ask_decode(&m, body, n) < 0 ? -EPROTO : answer_ask(s, &m, nullptr);
 }
 
 int file_guessed(struct shepherd *s, const uint8_t *body, size_t n)
@@ -439,7 +439,7 @@ static void on_silence(void *arg)
 	uint64_t now = clock_mono_ns(), next = 0;
 	struct shepherd_file *f;
 
-	s->loans->late = NULL;
+	s->loans->late = nullptr;
 	for (size_t i = 0; (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
 		if (f->own < 0 || !f->recalled_ns)
 			continue;

@@ -71,7 +71,7 @@ static bool is_same(const struct shepherd *s, const struct sharers_question *q, 
 struct search {
 	const struct shepherd *s;
 	struct sharers_question q;
-	struct sharers_end *ends; /* not NULL: these are looked for, in the place of q.fd */
+	struct sharers_end *ends; /* not nullptr: these are looked for, in the place of q.fd */
 	size_t ends_n;
 	int64_t left; /* descriptors; below 0 it has given up */
 	uint64_t deadline_ns;
@@ -97,7 +97,7 @@ static int read_info(int infos, const char *number, struct descriptor *ret)
 	if (sscanf(text, "pos: %*d flags: %o mnt_id: %*d ino: %" SCNu64, &flags, &ino) != 2)
 		return -EPROTO;
 	flags &= O_ACCMODE;
-	*ret = (struct descriptor){(int)strtol(number, NULL, 10), DESCRIPTOR_SET, ino,
+	*ret = (struct descriptor){(int)strtol(number, nullptr, 10), DESCRIPTOR_SET, ino,
 				   (flags != O_WRONLY ? S_IRUSR : 0) | (flags != O_RDONLY ? S_IWUSR : 0)};
 	return 0;
 }
@@ -121,8 +121,8 @@ static bool note_ends(struct search *x, pid_t pid, pid_t tid, int dir, const cha
  * closed even to us. True also if the search gives up. */
 static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 {
-	_cleanup_closedir_ DIR *links = x->ends ? open_table(tid, "fd") : NULL;
-	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && x->machine) ? NULL : open_table(tid, "fdinfo");
+	_cleanup_closedir_ DIR *links = x->ends ? open_table(tid, "fd") : nullptr;
+	_cleanup_closedir_ DIR *numbers = links || (pid == 1 && x->machine) ? nullptr : open_table(tid, "fdinfo");
 	DIR *dir = links ? links : numbers;
 	struct dirent *e;
 
@@ -134,7 +134,7 @@ static bool thread_has_it(struct search *x, pid_t pid, pid_t tid)
 		if (e->d_name[0] == '.')
 			continue;
 		if (x->ends ? note_ends(x, pid, tid, dirfd(dir), e->d_name, links)
-			    : is_same(x->s, &x->q, pid, tid, strtol(e->d_name, NULL, 10)))
+			    : is_same(x->s, &x->q, pid, tid, strtol(e->d_name, nullptr, 10)))
 			return true;
 	}
 	return false;
@@ -201,7 +201,7 @@ static pid_t search_all(struct search *x, pid_t last)
 	if (is_sharer(x, st.ppid))
 		return st.ppid;
 	while ((e = readdir(proc))) {
-		pid_t pid = (pid_t)strtol(e->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(e->d_name, nullptr, 10);
 
 		if (is_sharer(x, pid))
 			return pid;

@@ -21,8 +21,8 @@ struct sharers {
 struct sharers_question {
 	int fd;
 	bool duplicates; /* nor do the process's own */
-	int *copy; /* nor does one of these, whose number it gets in place of -1; may be NULL */
-	struct waiters *but; /* nor those of these; may be NULL */
+	int *copy; /* nor does one of these, whose number it gets in place of -1; may be nullptr */
+	struct waiters *but; /* nor those of these; may be nullptr */
 	pid_t excused; /* nor those of this process; may be 0 */
 	bool urgent; /* worth a whole search at once */
 };

@@ -152,7 +152,7 @@ static bool enter_ledger(struct shepherd *s, struct channel *c, int memory)
 	x->memory = memory;
 	if (seals < 0 || (seals & SEALS) != SEALS || fstat(memory, &st) < 0 || st.st_size != sizeof(struct ledger))
 		return false;
-	p = mmap(NULL, sizeof(struct ledger), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
+	p = mmap(nullptr, sizeof(struct ledger), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
 	if (p == MAP_FAILED)
 		return false;
 	x->ledger = p;
@@ -264,7 +264,7 @@ int short_cut_stirred(struct shepherd *s, struct channel *c)
 	char word;
 
 	if (x->state == CUT_LISTENS) {
-		int connection = accept4(x->socket, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+		int connection = accept4(x->socket, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 		return connection >= 0 && take_connection(s, c, connection) ? 0 : part(s, c);
 	}

@@ -28,7 +28,7 @@ static int note_channel(struct shepherd *s, struct channel *c, uint32_t events)
 static int note_event(struct shepherd *s, const struct epoll_event *e)
 {
 	enum stir_of of = e->data.u64 >> 32;
-	struct channel *c = of == STIR_WATCH ? NULL : channel_by_id(s, (uint32_t)e->data.u64);
+	struct channel *c = of == STIR_WATCH ? nullptr : channel_by_id(s, (uint32_t)e->data.u64);
 
 	s->loans->channels->news = true;
 	if (of == STIR_WATCH)
@@ -100,7 +100,7 @@ void stirs_close(struct shepherd *s, int *own)
 {
 	if (*own < 0)
 		return;
-	(void)epoll_ctl(s->loans->channels->stirs, EPOLL_CTL_DEL, *own, NULL);
+	(void)epoll_ctl(s->loans->channels->stirs, EPOLL_CTL_DEL, *own, nullptr);
 	(void)close(take_fd(own));
 }
 
@@ -108,14 +108,14 @@ static uint64_t signals_behind(const char *status, const char *key)
 {
 	const char *at = strstr(status, key);
 
-	return at ? strtoull(at + strlen(key), NULL, 16) : 0;
+	return at ? strtoull(at + strlen(key), nullptr, 16) : 0;
 }
 
 /* At home, whoever sends a signal and then writes knows that the handler runs before the read returns. A deputy takes
  * a signal and stops for it in one step, so one of the two looks finds it: ptrace_signal() in kernel/signal.c. */
 bool stirs_signal_is_due(struct shepherd *s)
 {
-	_cleanup_free_ char *status = NULL;
+	_cleanup_free_ char *status = nullptr;
 	uint64_t blocked;
 
 	if (s->threads[0]->signal || proc_read_status_text(s->pid, &status) < 0)

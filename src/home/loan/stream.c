@@ -142,7 +142,7 @@ static uint64_t drop_from_pipe(int fd, uint64_t bytes)
 {
 	uint64_t done = 0;
 
-	for (ssize_t n; done < bytes && (n = splice(fd, NULL, null, NULL, bytes - done, SPLICE_F_NONBLOCK)) > 0;)
+	for (ssize_t n; done < bytes && (n = splice(fd, nullptr, null, nullptr, bytes - done, SPLICE_F_NONBLOCK)) > 0;)
 		done += (uint64_t)n;
 	return done;
 }
@@ -322,7 +322,7 @@ static uint64_t unsent_most(int fd)
 	char text[24];
 
 	if (!of_machine && file_read_small("/proc/sys/net/ipv4/tcp_notsent_lowat", text, sizeof(text)) > 0)
-		of_machine = strtoull(text, NULL, 10);
+		of_machine = strtoull(text, nullptr, 10);
 	return own ? own : of_machine ? of_machine : UINT32_MAX;
 }
 

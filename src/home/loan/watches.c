@@ -38,17 +38,17 @@ static struct watch *find_watch(const struct shepherd *s, int fd)
 {
 	const struct watches *all = s->loans->channels->watches;
 
-	return all && (size_t)fd < all->n && all->v[fd].state ? &all->v[fd] : NULL;
+	return all && (size_t)fd < all->n && all->v[fd].state ? &all->v[fd] : nullptr;
 }
 
-/* NULL: out of memory. */
+/* nullptr: out of memory. */
 static struct watch *place_for(struct channels *of, int fd)
 {
 	struct watches *all = of->watches = of->watches ?: calloc(1, sizeof(*all));
-	struct watch *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : NULL;
+	struct watch *v = all ? table_with_fd(all->v, &all->n, sizeof(*v), fd) : nullptr;
 
 	if (!v)
-		return NULL;
+		return nullptr;
 	all->v = v;
 	return &v[fd];
 }
@@ -187,7 +187,7 @@ int watches_asked(struct shepherd *s, const uint8_t *body, size_t n)
 
 		if ((uint32_t)wish.fd >= WATCH_FDS)
 			return -EPROTO;
-		w = serves ? place_for(s->loans->channels, wish.fd) : NULL;
+		w = serves ? place_for(s->loans->channels, wish.fd) : nullptr;
 		if (w && !w->state)
 			begin_watch(s, wish.fd, w);
 		news[k] = w ? look_at(s, wish.fd, w, wish.events) : (struct wire_watch_news){.fd = wish.fd};
@@ -242,7 +242,7 @@ int watches_note_call(struct deputy *d)
 int watches_after_call(struct deputy *d, int64_t ret)
 {
 	const struct wire_call *m = &d->call.m;
-	struct watch *w = call_is(m) == SYSC_IS_EPOLL_WAIT ? find_watch(d->s, (int)m->args[0]) : NULL;
+	struct watch *w = call_is(m) == SYSC_IS_EPOLL_WAIT ? find_watch(d->s, (int)m->args[0]) : nullptr;
 
 	if (call_is(m) == SYSC_IS_MAKE && ret >= 0) /* the host may have closed what had this number */
 		return end_watch(d->s, (int)ret, true);

@@ -49,7 +49,7 @@ bool writes_cannot_fail(const struct shepherd *s, int fd, struct stat *st)
 	return flags >= 0 && (flags & O_ACCMODE) != O_RDONLY && !(flags & (O_DIRECT | O_SYNC | O_DSYNC | O_PATH)) &&
 	       fstat(fd, st) == 0 && S_ISREG(st->st_mode) && !(st->st_mode & (S_ISUID | S_ISGID)) &&
 	       file_leases_tell_all(fd) && writes_have_space(fd, 0) &&
-	       prlimit(s->pid, RLIMIT_FSIZE, NULL, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&
+	       prlimit(s->pid, RLIMIT_FSIZE, nullptr, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&
 	       !exclusive_shm_has_file(s, st) && !(s->loans->group_is_full && file_is_in_memory(fd));
 }
 
@@ -66,7 +66,7 @@ static int lend_written(struct deputy *d, int fd, bool trial)
 		return 0;
 	like.in_memory = file_is_in_memory(own);
 	like.reserve = reserve_take(s, own);
-	f = like.reserve ? lent_add(s, like) : NULL;
+	f = like.reserve ? lent_add(s, like) : nullptr;
 	if (!f) {
 		reserve_release(s, like.reserve);
 		return 0;
@@ -282,7 +282,7 @@ int file_written(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	f = wire_file_write_decode(&m, body, n) < 0 ? NULL : lent_by_id(s, m.file);
+	f = wire_file_write_decode(&m, body, n) < 0 ? nullptr : lent_by_id(s, m.file);
 	if (!f || f->loan.kind != LOAN_WRITE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;

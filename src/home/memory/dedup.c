@@ -45,7 +45,7 @@ struct dedup *dedup_new(const char *run_dir)
 	return t;
 }
 
-/* NULL: the file has no twin. */
+/* nullptr: the file has no twin. */
 static const char *name_of(const struct shepherd *s, const char *path)
 {
 	return twin_name(proc_path_inside(s->pid, path)) ?: twin_name(path);
@@ -194,12 +194,12 @@ int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
 const char *dedup_offer(struct shepherd *s, int own, const char *path, const struct stat *st, uint8_t *ret_digest)
 {
 	if (s->dedup->table < 0 || !name_of(s, path))
-		return NULL;
+		return nullptr;
 	if (s->dedup->skip) {
 		s->dedup->skip--;
-		return NULL;
+		return nullptr;
 	}
-	return twin_digest(s->dedup->table, own, st, TWIN_OPENED_MOST, ret_digest) < 0 ? NULL : name_of(s, path);
+	return twin_digest(s->dedup->table, own, st, TWIN_OPENED_MOST, ret_digest) < 0 ? nullptr : name_of(s, path);
 }
 
 void dedup_missed(struct shepherd *s)

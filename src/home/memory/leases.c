@@ -225,12 +225,12 @@ static bool is_file_of(const struct shepherd *s, const struct image_vma *v, cons
 {
 	_cleanup_(maps_release) struct image_maps ours = {0};
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	void *p = fd < 0 ? MAP_FAILED : mmap(NULL, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE, fd, 0);
+	void *p = fd < 0 ? MAP_FAILED : mmap(nullptr, IMAGE_PAGE, PROT_NONE, MAP_PRIVATE, fd, 0);
 	const struct image_vma *mine;
 
 	if (p == MAP_FAILED)
 		return false;
-	mine = maps_read(&ours, getpid(), false, NULL) == 0 ? maps_find(&ours, (uintptr_t)p) : NULL;
+	mine = maps_read(&ours, getpid(), false, nullptr) == 0 ? maps_find(&ours, (uintptr_t)p) : nullptr;
 	(void)munmap(p, IMAGE_PAGE);
 	return mine && mine->file && ours.files[mine->file - 1].dev == s->maps.files[v->file - 1].dev &&
 	       ours.files[mine->file - 1].ino == s->maps.files[v->file - 1].ino;
@@ -296,7 +296,7 @@ static bool maps_own_data(const struct shepherd *s)
 static bool maps_file_with_write_lease(struct shepherd *s)
 {
 	_cleanup_fclose_ FILE *locks = !s->leases->has_read_locks && maps_own_data(s) ? fopen("/proc/locks", "re")
-										      : NULL;
+										      : nullptr;
 	char line[200];
 	uint64_t ino;
 
@@ -353,7 +353,7 @@ void leases_drop(struct shepherd *s)
 
 void leases_drop_unmapped(struct shepherd *s)
 {
-	_cleanup_free_ bool *mapped = s->leases->n ? calloc(s->maps.files_n + 1, sizeof(*mapped)) : NULL;
+	_cleanup_free_ bool *mapped = s->leases->n ? calloc(s->maps.files_n + 1, sizeof(*mapped)) : nullptr;
 	size_t n = 0;
 
 	if (!mapped)

@@ -8,7 +8,7 @@
 #define LEASE_NONE SIZE_MAX
 #define LEASE_NSCD (SIZE_MAX - 1) /* it needs none: nscd.h */
 
-struct leases *leases_new(void); /* NULL: out of memory */
+struct leases *leases_new(void); /* nullptr: out of memory */
 /* On the file of the process's descriptor. -EAGAIN, -EBUSY: somebody may write it. *ret is for leases_note_file(), once
  * the file has its number in s->maps. */
 int leases_take(struct shepherd *s, int fd, bool shared, size_t *ret) _must_check_;

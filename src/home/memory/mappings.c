@@ -72,12 +72,13 @@ static bool inherit_flags(const struct shepherd *s, struct image_maps *now)
 const struct image_maps *mappings_now(struct shepherd *s, struct err *e)
 {
 	struct image_maps now = {0};
-	bool inherited = mappings_are_known(s) && maps_read(&now, s->pid, false, NULL) == 0 && inherit_flags(s, &now);
+	bool inherited = mappings_are_known(s) && maps_read(&now, s->pid, false, nullptr) == 0 &&
+			 inherit_flags(s, &now);
 
 	mappings_forget(s);
 	if (!inherited && maps_read(&now, s->pid, true, e) < 0) {
 		maps_release(&now);
-		return NULL;
+		return nullptr;
 	}
 	for (size_t i = 0; i < now.n; i++) /* That flag is ours: core/absent.c. */
 		now.v[i].flags &= ~(uint32_t)VMA_UFFD;
@@ -95,7 +96,7 @@ static void on_turn(void *arg)
 	do
 		r = maps_read_some(&m->maps, &m->reader);
 	while (r > 0 && clock_mono_ns() < until);
-	m->timer = r > 0 ? loop_add_timer(s->loop, 0, on_turn, s) : NULL;
+	m->timer = r > 0 ? loop_add_timer(s->loop, 0, on_turn, s) : nullptr;
 	if (m->timer)
 		return;
 	maps_close(&m->reader);

@@ -5,8 +5,8 @@
 
 #include "home/core/shepherd.h"
 
-struct mappings *mappings_new(void); /* NULL: out of memory */
-/* As they are now; valid until the next of these calls. NULL: they cannot be read. */
+struct mappings *mappings_new(void); /* nullptr: out of memory */
+/* As they are now; valid until the next of these calls. nullptr: they cannot be read. */
 const struct image_maps *mappings_now(struct shepherd *s, struct err *e);
 bool mappings_are_known(const struct shepherd *s); /* then that is quick */
 void mappings_assume(struct shepherd *s, const struct image_maps *maps); /* that the flags are those */

@@ -117,7 +117,7 @@ bool postcopy_check_link(struct shepherd *s)
 		return false;
 	(void)link_look(s->postcopy->from);
 	/* This resends what an earlier connection has lost. An error shows when the link is read. */
-	(void)!link_flush(s->postcopy->from, NULL);
+	(void)!link_flush(s->postcopy->from, nullptr);
 	on_from(s, -1, 0);
 	if (!s->postcopy->from || !link_searches(s->postcopy->from)) {
 		s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
@@ -131,7 +131,7 @@ int postcopy_keep_host(struct shepherd *s, struct link *from)
 {
 	s->postcopy->from = from;
 	s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
-	s->postcopy->from_watch = NULL;
+	s->postcopy->from_watch = nullptr;
 	s->postcopy->asked = s->postcopy->strays = 0;
 	return postcopy_watch(s);
 }
@@ -262,7 +262,7 @@ void postcopy_forget(struct shepherd *s)
 	loop_remove(s->postcopy->from_watch);
 	shepherd_kill_guest(s->postcopy->from);
 	link_free(s->postcopy->from);
-	s->postcopy->from = NULL;
+	s->postcopy->from = nullptr;
 }
 
 bool postcopy_hold(struct shepherd *s)
@@ -274,7 +274,7 @@ bool postcopy_hold(struct shepherd *s)
 	if (!s->postcopy->kept || s->postcopy->changed || s->guarded)
 		return false;
 	maps_release(&s->precopy->room);
-	own = mappings_now(s, NULL);
+	own = mappings_now(s, nullptr);
 	holds = own;
 	for (size_t i = 0, n; holds && i < own->n; i += n ? n : 1) {
 		struct image_vma v = own->v[i];
@@ -299,7 +299,7 @@ static void on_pause_end(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->postcopy->dropped.pause = NULL;
+	s->postcopy->dropped.pause = nullptr;
 	if (postcopy_drop(s) < 0)
 		deputy_lost(s, "the deputy cannot be resumed");
 }

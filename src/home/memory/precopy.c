@@ -72,12 +72,12 @@ bool precopy_start(struct shepherd *s)
 	return true;
 }
 
-/* Finds the first piece of [at, end) that a call uses at the guest's own address. Returns that call's deputy, or NULL.
- * The deputy `but` is skipped. */
+/* Finds the first piece of [at, end) that a call uses at the guest's own address. Returns that call's deputy, or
+ * nullptr. The deputy `but` is skipped. */
 static struct deputy *next_use(const struct shepherd *s, const struct deputy *but, uint64_t at, uint64_t end,
 			       uint64_t *ret_start, uint64_t *ret_end)
 {
-	struct deputy *by = NULL;
+	struct deputy *by = nullptr;
 	uint64_t start, until;
 
 	*ret_start = *ret_end = end;
@@ -179,7 +179,7 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 	maps_release(&s->precopy->room);
 	r = builder_init_deputy(&b, &d->t, &s->maps);
 	b.keeps = !s->guarded;
-	own = r == 0 ? mappings_now(s, e) : NULL;
+	own = r == 0 ? mappings_now(s, e) : nullptr;
 	if (r == 0)
 		r = own ? builder_set_current(&b, own, e) : -EIO;
 	if (r == 0)
@@ -204,13 +204,13 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 		mappings_read_soon(s);
 	else if (replaced) /* The next attempt cannot wait for the mappings, as a call steps aside only briefly. */
 		mappings_forget(s);
-	return r < 0 || !replaced ? r : maps_read(&s->maps, s->pid, false, NULL);
+	return r < 0 || !replaced ? r : maps_read(&s->maps, s->pid, false, nullptr);
 }
 
 static void end_wait(struct shepherd *s, enum precopy_state next)
 {
 	loop_remove(s->precopy->late);
-	s->precopy->late = NULL;
+	s->precopy->late = nullptr;
 	buf_release(&s->precopy->vmas);
 	maps_release(&s->precopy->files);
 	s->precopy->state = next;
@@ -227,7 +227,7 @@ static void on_late(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->precopy->late = NULL;
+	s->precopy->late = nullptr;
 	if (clock_mono_ns() < s->postcopy->dropped.ns + ROOM_NS) /* The deputy's old memory is still being dropped. */
 		s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
 	if (s->precopy->late)
@@ -304,7 +304,7 @@ static int write_around(struct shepherd *s, uint64_t addr, const uint8_t *data, 
 	int r = 0;
 
 	while (r == 0 && at < end) {
-		(void)next_use(s, NULL, at, end, &used, &used_end);
+		(void)next_use(s, nullptr, at, end, &used, &used_end);
 		r = used > at ? tracee_write(main_tracee(s), at, data + (at - addr), used - at) : 0;
 		at = used_end;
 	}

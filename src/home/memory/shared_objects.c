@@ -31,7 +31,7 @@ struct object {
 	uint32_t file; /* in s->maps */
 	uint32_t prot;
 	bool semaphore;
-	uint8_t *ours; /* NULL: only the process itself can use it */
+	uint8_t *ours; /* nullptr: only the process itself can use it */
 };
 
 struct shared_objects {
@@ -51,7 +51,7 @@ static struct object *find_object(const struct shared_objects *all, uint64_t add
 {
 	size_t i = maps_above(all->v, all->n, sizeof(*all->v), addr);
 
-	return i < all->n && all->v[i].start <= addr ? &all->v[i] : NULL;
+	return i < all->n && all->v[i].start <= addr ? &all->v[i] : nullptr;
 }
 
 bool shared_objects_have(const struct shepherd *s, uint64_t addr)
@@ -84,8 +84,8 @@ static void map_object(const struct shepherd *s, const struct image_vma *v, stru
 	fd = open(path, (v->prot & PROT_WRITE ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &st) < 0 || st.st_ino != s->maps.files[v->file - 1].ino)
 		return;
-	p = mmap(NULL, v->end - v->start, (int)v->prot | PROT_READ, MAP_SHARED, fd, (off_t)v->offset);
-	x->ours = p == MAP_FAILED ? NULL : p;
+	p = mmap(nullptr, v->end - v->start, (int)v->prot | PROT_READ, MAP_SHARED, fd, (off_t)v->offset);
+	x->ours = p == MAP_FAILED ? nullptr : p;
 	/* Only its name can have marked a mapping whose file is not marked: image/maps.c. */
 	x->semaphore = x->ours && st.st_size == sizeof(sem_t) && !s->maps.files[v->file - 1].flags;
 }
@@ -137,7 +137,7 @@ int shared_objects_take_all(struct shepherd *s, struct err *e)
 		now.n++;
 		if (is_unchanged(had, v)) {
 			*x = *had;
-			had->ours = NULL;
+			had->ours = nullptr;
 			continue;
 		}
 		*x = (struct object){
@@ -221,7 +221,7 @@ int shared_objects_tell(struct shepherd *s, int64_t tid)
 	all->answers--;
 	for (size_t i = 0; i < ARRAY_SIZE(all->used); i++) {
 		const struct object *x = find_object(all, all->used[i]);
-		const volatile uint64_t *word = x && is_there(x, x->start, false) ? (const void *)x->ours : NULL;
+		const volatile uint64_t *word = x && is_there(x, x->start, false) ? (const void *)x->ours : nullptr;
 
 		if (word)
 			v[m.semaphores.count++] = (struct wire_semaphore_word){x->start, word[0], word[1]};

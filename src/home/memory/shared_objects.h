@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct shared_objects *shared_objects_new(void); /* NULL: out of memory */
+struct shared_objects *shared_objects_new(void); /* nullptr: out of memory */
 /* The process is about to leave, with those that s->maps lists. */
 int shared_objects_take_all(struct shepherd *s, struct err *e) _must_check_;
 void shared_objects_drop(struct shepherd *s); /* it is home */

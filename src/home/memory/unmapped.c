@@ -118,7 +118,7 @@ static void on_pause_end(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->unmapped->pause = NULL;
+	s->unmapped->pause = nullptr;
 	if (unmapped_drop_soon(s) < 0)
 		deputy_lost(s, "the deputy cannot unmap a file");
 }
@@ -139,7 +139,7 @@ int unmapped_drop(struct deputy *d)
 	while (r == 0 && (more = find_stale(s, v.end, &v)) && (n++ < SLICE_LEAST || clock_mono_ns() < until)) {
 		int64_t ret;
 
-		undo_note_effect(s, EFFECT_UNMAP, NULL);
+		undo_note_effect(s, EFFECT_UNMAP, nullptr);
 		r = tracee_syscall(&d->t, &ret, SYS_munmap, v.start, v.end - v.start, 0, 0, 0, 0);
 		if (r == 0 && ret == 0)
 			r = maps_remove(&s->maps, v.start, v.end);
@@ -193,7 +193,7 @@ static int ask_host(struct shepherd *s)
 /* One at a time, as only one deputy can be noted to have stopped. The others ask again. */
 static int find_waiting_call(struct shepherd *s, uint64_t question, struct deputy **ret)
 {
-	struct deputy *first = NULL;
+	struct deputy *first = nullptr;
 	int r = 0;
 
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++) {
@@ -253,7 +253,7 @@ static void on_writer_late(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->unmapped->writer = NULL;
+	s->unmapped->writer = nullptr;
 	end_writers_wait(s);
 }
 

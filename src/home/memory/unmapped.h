@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct unmapped *unmapped_new(void); /* NULL: out of memory */
+struct unmapped *unmapped_new(void); /* nullptr: out of memory */
 void unmapped_forget_maker(struct shepherd *s); /* we are the shepherd of a child now */
 void unmapped_forget(struct shepherd *s); /* the deputy is about to map a file, perhaps where the guest had none */
 /* Handles UNMAPPED. If a deputy's call has waited for this answer, sets *ret_waiting; the caller restarts that call. */

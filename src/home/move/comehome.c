@@ -267,7 +267,7 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 		r = builder_init_deputy(b, main_tracee(s), &s->maps);
 	b->keeps = !s->guarded; /* whose guards would stay, too */
 	b->holds = s->postcopy->held;
-	b->room = s->precopy->kept || s->postcopy->held ? &s->precopy->room : NULL;
+	b->room = s->precopy->kept || s->postcopy->held ? &s->precopy->room : nullptr;
 	if (r == 0)
 		r = rebuild_memory(s, b, e);
 	if (r == 0)
@@ -312,7 +312,7 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	if (deputy_make(s, &again) < 0)
 		deputy_lost(s, again.text);
 	if (b->complete) /* its threads have got what only the image has */
-		undo_note_effect(s, EFFECT_UNMAP, NULL);
+		undo_note_effect(s, EFFECT_UNMAP, nullptr);
 	precopy_forget(s);
 	mappings_forget(s);
 	s->postcopy->changed |= s->postcopy->held;
@@ -382,7 +382,7 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 	}
 	s->postcopy->held = postcopy_hold(s);
 	if (!mappings_are_known(s)) /* better now than in the freeze */
-		(void)mappings_now(s, NULL);
+		(void)mappings_now(s, nullptr);
 	if (shepherd_freeze_guest(s,
 				  s->postcopy->held  ? FREEZE_HELD
 				  : s->precopy->kept ? FREEZE_PRECOPIED

@@ -64,7 +64,7 @@ static void let_child_go(struct deputy *d, uint64_t deadline)
 static int make_way(struct deputy *awaited)
 {
 	struct shepherd *s = awaited->s;
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	ssize_t n = thread_list(s->pid, &tids);
 
 	for (ssize_t i = 1; i < n; i++) {
@@ -162,7 +162,7 @@ static int seize(struct deputy *d, uint64_t deadline)
 /* Seizes the threads that are not in the list yet. 1: there was one. */
 static int seize_new(struct shepherd *s, uint64_t deadline, struct err *e)
 {
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	ssize_t n = thread_list(s->pid, &tids);
 	int found = 0;
 
@@ -226,12 +226,12 @@ static int stop_all(struct shepherd *s, uint64_t deadline, struct err *e)
 /* Unlike seize_new(), this passes over a thread that cannot be traced. Returns true if it has seized one. */
 static bool seize_traceable(struct shepherd *s, uint64_t deadline)
 {
-	_cleanup_free_ pid_t *tids = NULL;
+	_cleanup_free_ pid_t *tids = nullptr;
 	ssize_t n = thread_list(s->pid, &tids);
 	size_t known = s->threads_n;
 
 	for (ssize_t i = 0; i < n; i++) {
-		struct deputy *d = threads_find(s, tids[i]) ? NULL : threads_add(s, tids[i]);
+		struct deputy *d = threads_find(s, tids[i]) ? nullptr : threads_add(s, tids[i]);
 
 		if (d && seize(d, deadline) < 0)
 			threads_remove(d);
@@ -329,7 +329,7 @@ static int settle_thread(struct deputy *d, uint64_t deadline, struct err *e)
 			r = tracee_resume(&d->t, TRACEE_CONT, 0);
 		if (r < 0)
 			return err_set(e, r, "process %d cannot be resumed", s->pid);
-		(void)nanosleep(&(struct timespec){.tv_nsec = MOMENT_NS}, NULL);
+		(void)nanosleep(&(struct timespec){.tv_nsec = MOMENT_NS}, nullptr);
 		deadline = until;
 	}
 }
@@ -408,7 +408,7 @@ int freeze_leave(struct deputy *d, const struct regs *regs, uint64_t deadline)
  * again, unless a handler runs before. That is what this code says, to the kernel as well as to us. */
 static void mend_interrupted(struct regs *regs)
 {
-	const struct sysc_row *row = (int64_t)REG_CALL(regs) >= 0 ? sysc_row((unsigned)REG_CALL(regs)) : NULL;
+	const struct sysc_row *row = (int64_t)REG_CALL(regs) >= 0 ? sysc_row((unsigned)REG_CALL(regs)) : nullptr;
 
 	if (row && (int64_t)REG_RESULT(regs) == -EINTR && row->cls == SYSC_FORWARD &&
 	    (row->restart == SYSC_RESTART_NEVER || row->restart == SYSC_RESTART_SYS) &&
@@ -488,7 +488,7 @@ void freeze_give_back_late(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + COME_BACK_NS;
 	size_t known = s->threads_n;
-	struct deputy *late = NULL;
+	struct deputy *late = nullptr;
 
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];

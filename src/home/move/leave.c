@@ -320,7 +320,8 @@ static unsigned long long waits_of(pid_t pid)
 {
 	char text[24];
 
-	return proc_read_status(pid, "voluntary_ctxt_switches", text, sizeof(text)) < 0 ? 0 : strtoull(text, NULL, 10);
+	return proc_read_status(pid, "voluntary_ctxt_switches", text, sizeof(text)) < 0 ? 0
+											: strtoull(text, nullptr, 10);
 }
 
 /* That it cannot be stopped is only believed if it stays in one and the same wait: who reads a disk or /mfs is nearly
@@ -347,7 +348,7 @@ static int inspect_to_leave(struct shepherd *s, bool dry_run, struct err *e)
 		}
 		if (clock_mono_ns() - begun > (dry_run ? DRY_WAIT_NS : in_wait ? ONE_WAIT_NS : BUSY_NS))
 			return 0;
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 }
 
@@ -365,7 +366,7 @@ static int refuse_if_watched(const struct shepherd *s, struct err *e)
 
 static int leave_inspected(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
-	_cleanup_link_ struct link *link = NULL;
+	_cleanup_link_ struct link *link = nullptr;
 	int r;
 
 	s->postcopy->wanted = s->facts.dirty_bytes >= CAPTURE_BIG_BYTES && !spill_forbids_postcopy(s);

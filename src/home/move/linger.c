@@ -89,6 +89,6 @@ void linger_finish(struct shepherd *s)
 			cut_short(s);
 		if (!follow_step(s) && !any_left(s))
 			return;
-		ends |= sigtimedwait(&set, NULL, &pause) == SIGTERM;
+		ends |= sigtimedwait(&set, nullptr, &pause) == SIGTERM;
 	}
 }

@@ -171,7 +171,7 @@ static void on_timer(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->pause->timer = NULL; /* pause_step() follows. */
+	s->pause->timer = nullptr; /* pause_step() follows. */
 }
 
 static void set_timer(struct shepherd *s)

@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct pause *pause_new(void); /* NULL: out of memory */
+struct pause *pause_new(void); /* nullptr: out of memory */
 int pause_ordered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_PAUSE */
 /* Does what is due after an event. Returns false if there is no pause. Otherwise the caller carries out a new order to
  * move, and then calls pause_continue(). */

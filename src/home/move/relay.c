@@ -103,7 +103,7 @@ static void hand_over_signals(struct shepherd *s)
 			s->stopped = d;
 		while (s->stopped)
 			deputy_handle_stop(take_ptr(s->stopped));
-		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is NULL */
+		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is nullptr */
 		if (d->state == DEPUTY_IDLE)
 			(void)!deputy_stop(d); /* if it fails, so does the move */
 	}
@@ -221,7 +221,7 @@ static void change_host(struct shepherd *s, struct link *to, bool left)
 
 int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
 {
-	_cleanup_link_ struct link *to = NULL;
+	_cleanup_link_ struct link *to = nullptr;
 	bool left = false;
 	int r = leases_take_again(s, e);
 

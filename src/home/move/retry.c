@@ -34,7 +34,7 @@ static void on_pause_end(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->retry->timer = NULL; /* home is possible again: step.c */
+	s->retry->timer = nullptr; /* home is possible again: step.c */
 }
 
 static void begin_pause(struct shepherd *s, uint64_t ns)
@@ -86,7 +86,7 @@ void retry_later(struct shepherd *s, const struct err *why)
 	uint64_t now = clock_mono_ns(), pause = FIRST_NS << (s->retry->failed < 16 ? s->retry->failed : 16);
 
 	loop_remove(s->retry->timer);
-	s->retry->timer = NULL;
+	s->retry->timer = nullptr;
 	if (!s->request->pending)
 		return;
 	if (!s->retry->since_ns)

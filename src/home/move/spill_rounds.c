@@ -41,7 +41,7 @@ static int open_store(struct shepherd *s, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	/* No return is granted until godwitd knows the whole size. */
 	s->request->room.none = orders_connection(s) >= 0;
-	undo_note_effect(s, EFFECT_SPILL, NULL);
+	undo_note_effect(s, EFFECT_SPILL, nullptr);
 	log_info("process %d (%s) outgrows %s, and spills", s->pid, s->facts.comm, s->host);
 	return 0;
 }

@@ -137,7 +137,7 @@ static struct shepherd_alone_file *find_file(struct shepherd *s, uint32_t file)
 		if (s->shm->v[i].file == file)
 			return &s->shm->v[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_it(const struct shepherd_alone_file *f, const struct statx *st)
@@ -160,10 +160,10 @@ static void choose_files(struct shepherd *s)
 	for (size_t i = 0; i < 2 * m->n; i++) {
 		bool first = i < m->n;
 		const struct image_vma *v = &m->v[first ? i : i - m->n];
-		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : NULL;
+		struct shepherd_alone_file *f = v->file ? find_file(s, v->file) : nullptr;
 		bool is_shared_file = v->file && (v->flags & VMA_SHARED) &&
 				      !(v->flags & (VMA_NAMELESS | VMA_VVAR | VMA_AT_HOME));
-		bool is_for_this_pass = first ? !f && (v->prot & PROT_WRITE) : f != NULL;
+		bool is_for_this_pass = first ? !f && (v->prot & PROT_WRITE) : f != nullptr;
 		struct statx st;
 		char path[MAPS_LINK_SIZE];
 		uint32_t kind;
@@ -211,7 +211,7 @@ static void scan_mappings(struct shepherd *s, pid_t pid)
 	maps_init(&m);
 	/* A thread that has ended has no mappings. */
 	for (pid_t tid; !m.n && (tid = thread_walk_next(&w));)
-		(void)!maps_read(&m, tid, false, NULL);
+		(void)!maps_read(&m, tid, false, nullptr);
 	for (size_t i = 0; i < m.n * s->shm->n; i++) {
 		const struct image_vma *v = &m.v[i / s->shm->n];
 		const struct shepherd_alone_file *f = &s->shm->v[i % s->shm->n];
@@ -228,7 +228,7 @@ static void scan_mappings(struct shepherd *s, pid_t pid)
  * table cannot be read. */
 static int scan_table(struct shepherd *s, pid_t pid, pid_t tid)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	const struct dirent *d;
 	struct statx st;
 
@@ -292,20 +292,20 @@ static void admit_openers(struct shepherd *s)
 
 void exclusive_shm_scan(struct shepherd *s)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	const struct dirent *d;
 	struct proc_stat st;
 
 	if (!maps_may_write_shared(s->pid) || proc_read_stat(getpid(), &st) < 0 ||
-	    maps_read(&s->maps, s->pid, false, NULL) < 0)
+	    maps_read(&s->maps, s->pid, false, nullptr) < 0)
 		return;
 	s->shm->since = st.start_time;
 	choose_files(s);
-	dir = s->shm->n && !may_be_sent(s) ? opendir("/proc") : NULL;
+	dir = s->shm->n && !may_be_sent(s) ? opendir("/proc") : nullptr;
 	for (size_t i = 0; !dir && i < s->shm->n; i++)
 		take_back(s, &s->shm->v[i]);
 	while (dir && (d = readdir(dir))) {
-		pid_t pid = (pid_t)strtol(d->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(d->d_name, nullptr, 10);
 
 		if (pid <= 0)
 			continue;
@@ -326,7 +326,7 @@ static bool has_files(const struct shepherd *s)
 
 int exclusive_shm_still(struct shepherd *s, struct err *e)
 {
-	_cleanup_closedir_ DIR *dir = has_files(s) ? opendir("/proc") : NULL;
+	_cleanup_closedir_ DIR *dir = has_files(s) ? opendir("/proc") : nullptr;
 	struct pollfd question = {.fd = s->shm->fan, .events = POLLIN};
 	const struct dirent *d;
 	struct proc_stat st;
@@ -345,7 +345,7 @@ int exclusive_shm_still(struct shepherd *s, struct err *e)
 				  s->facts.comm);
 	s->shm->other = 0;
 	while (dir && !s->shm->other && (d = readdir(dir))) {
-		pid_t pid = (pid_t)strtol(d->d_name, NULL, 10);
+		pid_t pid = (pid_t)strtol(d->d_name, nullptr, 10);
 
 		if (pid <= 0 || pid == s->pid || proc_read_stat(pid, &st) < 0 || st.start_time < s->shm->since)
 			continue;
@@ -526,7 +526,7 @@ static void on_late(void *arg)
 {
 	struct shepherd *s = arg;
 
-	s->shm->late = NULL;
+	s->shm->late = nullptr;
 	exclusive_shm_attend(s);
 }
 

@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct exclusive_shm *exclusive_shm_new(void); /* Returns NULL if memory is short. */
+struct exclusive_shm *exclusive_shm_new(void); /* Returns nullptr if memory is short. */
 /* Marks the process's exclusive memory in s->maps, while the shepherd may still inspect every process. From now on, an
  * open() of such a file waits until the shepherd ends, unless the file has a JVM's statistics. */
 void exclusive_shm_scan(struct shepherd *s);

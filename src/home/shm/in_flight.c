@@ -51,12 +51,12 @@ static bool has_sent_unread(const struct shepherd *s, int fd)
 
 bool in_flight_has_unread(const struct shepherd *s)
 {
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	struct dirent *e;
 
 	dir = opendir(proc_path(s->pid, "fdinfo"));
 	while (dir && (e = readdir(dir))) {
-		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, NULL, 10)))
+		if (e->d_name[0] != '.' && has_sent_unread(s, (int)strtol(e->d_name, nullptr, 10)))
 			return true;
 	}
 	return !dir;
@@ -76,8 +76,8 @@ static bool table_awaits_descriptors(pid_t pid, pid_t tid)
 	while ((e = readdir(dir))) {
 		count = file_read_small(proc_path(tid, "fdinfo/%.12s", e->d_name), text, sizeof(text)) > 0
 			    ? strstr(text, "\nscm_fds:")
-			    : NULL;
-		if (count && strtol(count + strlen("\nscm_fds:"), NULL, 10))
+			    : nullptr;
+		if (count && strtol(count + strlen("\nscm_fds:"), nullptr, 10))
 			return true;
 	}
 	return false;
@@ -90,7 +90,7 @@ bool in_flight_any_on_node(void)
 	const struct dirent *e;
 
 	while (all && (e = readdir(all))) {
-		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, NULL, 10)};
+		_cleanup_thread_walk_ struct thread_walk w = {.pid = (pid_t)strtol(e->d_name, nullptr, 10)};
 
 		for (pid_t tid; w.pid > 0 && (tid = thread_walk_next_table(&w));) {
 			if (table_awaits_descriptors(w.pid, tid) || clock_mono_ns() > deadline)

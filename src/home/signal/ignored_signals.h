@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct ignored *ignored_new(void); /* NULL: out of memory */
+struct ignored *ignored_new(void); /* nullptr: out of memory */
 void ignored_forget(struct shepherd *s); /* which they are may have changed */
 int ignored_enter(struct deputy *d) _must_check_; /* the deputy stands at the entry of its call, or before */
 /* The signals that its call is to block besides, as ignored_enter() would. */

@@ -23,7 +23,7 @@ struct signal_loan {
 	bool paid; /* The last loan has saved trips, and delayed no signal. */
 };
 
-struct signal_loan *signal_loan_new(void); /* Returns NULL if memory is short. */
+struct signal_loan *signal_loan_new(void); /* Returns nullptr if memory is short. */
 void signal_loan_forget(struct shepherd *s);
 bool signal_loan_is_out(const struct shepherd *s);
 /* Returns true if the deputy blocks signals that are not lent. A handler of the loop must then call

@@ -259,7 +259,7 @@ static bool blocks_signal(const struct tracee *t, int sig)
 	uint64_t mask = t->saved_mask;
 
 	if (!t->masked)
-		mask = proc_read_status(t->pid, "SigBlk", text, sizeof(text)) < 0 ? ~0ULL : strtoull(text, NULL, 16);
+		mask = proc_read_status(t->pid, "SigBlk", text, sizeof(text)) < 0 ? ~0ULL : strtoull(text, nullptr, 16);
 	return mask >> (sig - 1) & 1;
 }
 
@@ -368,7 +368,7 @@ int signals_hand_over(struct deputy *d)
 	if (r != 0)
 		return r;
 	if (sig.action.flags & SA_RESETHAND)
-		undo_note_effect(d->s, EFFECT_SIGNAL, NULL);
+		undo_note_effect(d->s, EFFECT_SIGNAL, nullptr);
 	d->t.saved_mask = mask;
 	d->signals->mask_before = sig.mask;
 	if (fault_point(FAULT_SHEP_SIGNAL) < 0)
@@ -445,7 +445,7 @@ int signals_begin_at_home(struct deputy *d, struct regs *regs)
 {
 	const struct sigframe_memory mem = {read_memory, write_memory, d};
 	bool in_call = (int64_t)REG_CALL(regs) >= 0 && image_is_restart((int64_t)REG_RESULT(regs));
-	_cleanup_free_ struct sigframe_context *c = NULL;
+	_cleanup_free_ struct sigframe_context *c = nullptr;
 	struct cpu_layout here;
 	ssize_t n;
 	int r;

@@ -17,9 +17,9 @@ enum arrival {
 	ARRIVAL_HELD, /* the process must come home for it */
 };
 
-/* Both return NULL if memory is short, and their results are released by free(). `before_event` runs before each SIGNAL
- * and HALT. The loans need it, as the guest must not learn of an event while it still answers from older state. They
- * cannot be called directly: they stop deputies, and so lie above this layer. */
+/* Both return nullptr if memory is short, and their results are released by free(). `before_event` runs before each
+ * SIGNAL and HALT. The loans need it, as the guest must not learn of an event while it still answers from older state.
+ * They cannot be called directly: they stop deputies, and so lie above this layer. */
 struct signals *signals_new(int (*before_event)(struct shepherd *s));
 struct deputy_signals *signals_new_thread(void);
 int signals_before_event(struct shepherd *s) _must_check_; /* Calls that function. */

@@ -44,7 +44,7 @@ int deputy_stop(struct deputy *d)
 {
 	if (d->signal_timer) {
 		loop_remove(d->signal_timer);
-		d->signal_timer = NULL;
+		d->signal_timer = nullptr;
 	}
 	while (d->t.stop == TRACEE_RUNNING) {
 		int r = tracee_interrupt(&d->t);
@@ -140,7 +140,7 @@ int deputy_ask_aside(struct deputy *d)
 /* A deputy that has stepped aside has done so for this purpose, so it is preferred. */
 static struct deputy *find_free(const struct shepherd *s)
 {
-	struct deputy *found = NULL;
+	struct deputy *found = nullptr;
 
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
@@ -163,7 +163,7 @@ struct deputy *deputy_borrow(struct shepherd *s, int *ret_error)
 	for (size_t i = 0; !d && r == 0 && i < s->threads_n; i++)
 		r = deputy_ask_aside(s->threads[i]);
 	*ret_error = r < 0 ? r : 0;
-	return r < 0 ? NULL : d;
+	return r < 0 ? nullptr : d;
 }
 
 int deputy_give_back(struct deputy *d)

@@ -19,8 +19,8 @@ int deputy_idle_all(struct shepherd *s) _must_check_;
  * Returns 1 if the deputy will be free soon, and 0 if the call has to be waited for. */
 int deputy_ask_aside(struct deputy *d) _must_check_;
 /* Returns a deputy without a call, stopped with all signals blocked, for the shepherd's own calls. deputy_give_back()
- * resumes it. Returns NULL on failure, or with *ret_error 0 if none is free. deputy_is_free() is called as soon as one
- * is. */
+ * resumes it. Returns nullptr on failure, or with *ret_error 0 if none is free. deputy_is_free() is called as soon as
+ * one is. */
 struct deputy *deputy_borrow(struct shepherd *s, int *ret_error);
 int deputy_give_back(struct deputy *d) _must_check_;
 /* Brings the process home for its call. The guest is told to repeat the call once the move has started. */

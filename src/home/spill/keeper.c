@@ -55,11 +55,11 @@ static int serve(uint8_t **segment, const struct request *r)
 	void *p = *segment;
 
 	if (r->what == DROP) {
-		*segment = NULL;
+		*segment = nullptr;
 		return p ? munmap(p, KEEPER_SEGMENT) : 0;
 	}
 	if (!p && r->what == PUT)
-		p = mmap(NULL, KEEPER_SEGMENT, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+		p = mmap(nullptr, KEEPER_SEGMENT, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (!p || p == MAP_FAILED)
 		return -ENOMEM;
 	*segment = p;
@@ -95,8 +95,8 @@ static void become_keeper(int sock)
 	if (fork() != 0)
 		_exit(0);
 	if (dup2(sock, STDIN_FILENO) == 0 && close_range(STDIN_FILENO + 1, ~0U, 0) == 0 && setsid() >= 0 &&
-	    setpriority(PRIO_PROCESS, 0, 0) == 0 && sigprocmask(SIG_SETMASK, &none, NULL) == 0)
-		(void)execl("/proc/self/exe", KEEPER_COMM, KEEPER_ARGUMENT, NULL);
+	    setpriority(PRIO_PROCESS, 0, 0) == 0 && sigprocmask(SIG_SETMASK, &none, nullptr) == 0)
+		(void)execl("/proc/self/exe", KEEPER_COMM, KEEPER_ARGUMENT, nullptr);
 	_exit(1);
 }
 
@@ -112,7 +112,7 @@ int keeper_start(pid_t *ret_pid)
 	child = fork();
 	if (child == 0)
 		become_keeper(pair[1]);
-	r = child < 0 || waitpid(child, NULL, 0) < 0 || fcntl(ours, F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
+	r = child < 0 || waitpid(child, nullptr, 0) < 0 || fcntl(ours, F_SETFL, O_NONBLOCK) < 0 ? -errno : 0;
 	(void)close(pair[1]);
 	if (r == 0)
 		r = transfer(ours, POLLIN, ret_pid, sizeof(*ret_pid));
@@ -138,5 +138,5 @@ int keeper_get(int sock, uint64_t at, void *p, size_t n)
 
 int keeper_drop(int sock, uint64_t at)
 {
-	return ask(sock, (struct request){DROP, 0, at}, POLLOUT, NULL);
+	return ask(sock, (struct request){DROP, 0, at}, POLLOUT, nullptr);
 }

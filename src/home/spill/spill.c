@@ -138,7 +138,7 @@ static void spread(void *arg)
 
 	s->spill->spreads = store_spread(s->spill->store, s->page_buffer, sizeof(s->page_buffer))
 				? loop_add_timer(s->loop, 2 * clock_mono_ns() - begun, spread, s)
-				: NULL;
+				: nullptr;
 }
 
 int spill_order_keeper(struct shepherd *s, const uint8_t *body, size_t n)

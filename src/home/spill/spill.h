@@ -8,7 +8,8 @@
 
 /* Only spill.c and move/spill_rounds.c write this. */
 struct spill {
-	struct store *store; /* The store exists from the first round until the process is at home; otherwise NULL. */
+	struct store
+	    *store; /* The store exists from the first round until the process is at home; otherwise nullptr. */
 	bool due; /* The guest is stopped, and waits for a round. */
 	uint64_t absent, travelled; /* These count bytes. */
 	uint64_t told_ns; /* godwitd last got the figures at this time. */

@@ -26,7 +26,7 @@ struct store *store_new(struct disk_file *file)
 
 	if (!s || !kept_by || !(s->seals = calloc(SEGMENTS, sizeof(*s->seals)))) {
 		disk_file_free(file);
-		return NULL;
+		return nullptr;
 	}
 	s->file = file;
 	s->kept_by = take_ptr(kept_by);
@@ -37,7 +37,7 @@ static struct store_keeper *keeper_of(struct store *s, uint64_t at)
 {
 	unsigned place = s->kept_by[at / KEEPER_SEGMENT];
 
-	return place ? &s->keepers[place - 1] : NULL;
+	return place ? &s->keepers[place - 1] : nullptr;
 }
 
 static void end_keeper(struct store *s, struct store_keeper *k)

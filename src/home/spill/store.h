@@ -20,12 +20,12 @@ struct store {
 	struct disk_file *file;
 	uint64_t size; /* bytes */
 	struct disk_seal *
-	    *seals; /* for each segment, those of its pages; NULL, or a nonce of 0: it was never written */
+	    *seals; /* for each segment, those of its pages; nullptr, or a nonce of 0: it was never written */
 	struct store_keeper keepers[SPILL_KEEPERS_MAX];
 	uint8_t *kept_by; /* for each segment: 1 + the place of its keeper, or 0 */
 };
 
-struct store *store_new(struct disk_file *file); /* takes over the file. NULL: out of memory */
+struct store *store_new(struct disk_file *file); /* takes over the file. nullptr: out of memory */
 void store_free(struct store *s); /* its keepers end */
 /* These transfer whole pages. */
 int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n) _must_check_;

@@ -211,7 +211,7 @@ static bool host_takes_connections(struct shepherd *s)
 	_cleanup_close_ int fd = -1;
 
 	if (s->address[0] && s->address_in_doubt) {
-		fd = sock_connect_tcp(s->address, s->port, clock_mono_ns() + KNOCK_NS, NULL);
+		fd = sock_connect_tcp(s->address, s->port, clock_mono_ns() + KNOCK_NS, nullptr);
 		s->address_in_doubt = fd < 0;
 	}
 	return s->address[0] && !s->address_in_doubt;

@@ -27,7 +27,7 @@ static void look_at_cpu(const struct shepherd *s, struct rlimit l, uint64_t earl
 	} else if (used >= l.rlim_cur) {
 		l.rlim_cur = used + 1;
 		/* We may not raise it for a process that has changed its ids. */
-		if (prlimit(s->pid, RLIMIT_CPU, &l, NULL) == 0 || used > (here_us + earlier_us) / 1000000)
+		if (prlimit(s->pid, RLIMIT_CPU, &l, nullptr) == 0 || used > (here_us + earlier_us) / 1000000)
 			(void)kill(s->pid, SIGXCPU);
 	}
 }

@@ -73,7 +73,7 @@ static uint64_t status_bytes(pid_t pid, const char *field)
 {
 	char text[32];
 
-	return proc_read_status(pid, field, text, sizeof(text)) < 0 ? 0 : strtoull(text, NULL, 10) << 10;
+	return proc_read_status(pid, field, text, sizeof(text)) < 0 ? 0 : strtoull(text, nullptr, 10) << 10;
 }
 
 static uint64_t round_up(uint64_t bytes)

@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct maxrss *maxrss_new(void); /* NULL: out of memory */
+struct maxrss *maxrss_new(void); /* nullptr: out of memory */
 void maxrss_forget(struct shepherd *s); /* in the shepherd of a child */
 void maxrss_moved_on(struct shepherd *s); /* from one host to another */
 bool maxrss_host_lacks(const struct shepherd *s); /* neither the present host nor home may know its peak */

@@ -47,7 +47,7 @@ static void on_watch_time(void *arg)
 {
 	struct deputy *d = arg;
 
-	d->signal_timer = NULL;
+	d->signal_timer = nullptr;
 	d->s->stop_pending = true; /* preexec_look() */
 }
 
@@ -97,7 +97,7 @@ void preexec_release(struct shepherd_child *c)
 
 	if (!d)
 		return;
-	c->young = NULL;
+	c->young = nullptr;
 	loop_remove(d->signal_timer);
 	tracee_release(&d->t);
 	buf_release(&d->segments);
@@ -105,7 +105,7 @@ void preexec_release(struct shepherd_child *c)
 	free(d->local);
 	free(d);
 	free(c->owed);
-	c->owed = NULL;
+	c->owed = nullptr;
 }
 
 void preexec_kill(struct shepherd_child *c)
@@ -209,7 +209,7 @@ static int give_shepherd(struct shepherd *s, struct shepherd_child *c)
 		r = fork_give_shepherd(c->young, &c->young->t, c);
 	/* There may be no process to be had just now, as the user has so many. */
 	while (r == -EAGAIN && clock_mono_ns() < deadline) {
-		(void)poll(NULL, 0, AGAIN_MS);
+		(void)poll(nullptr, 0, AGAIN_MS);
 		r = fork_give_shepherd(c->young, &c->young->t, c);
 	}
 	if (r < 0 && r != -ESRCH) { /* else somebody has killed it */
@@ -249,7 +249,7 @@ static int send_reply(struct deputy *d, int64_t ret)
 	d->call.phase = CALL_NONE;
 	buf_clear(&d->answer);
 	r = seg.len ? sysc_collect(seg.data, seg.len, ret, 0, read_scratch, d, &d->answer) : 0;
-	m.segments = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : NULL, d->answer.len};
+	m.segments = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : nullptr, d->answer.len};
 	if (r == 0 && has_signal(d)) /* before the host answers a change of mask or actions */
 		r = ask_to_grow(d->s, d->t.pid);
 	if (r == 0)
@@ -406,7 +406,7 @@ static int inject_call(struct shepherd *s, struct shepherd_child *c)
 /* Any step may fail for a child that has just been killed, which is no failure of its maker's. */
 static int unless_killed(struct shepherd *s, pid_t pid, int r)
 {
-	struct shepherd_child *c = r < 0 ? *fork_child(s, pid) : NULL;
+	struct shepherd_child *c = r < 0 ? *fork_child(s, pid) : nullptr;
 	struct regs regs;
 
 	if (!c || !c->young)
@@ -426,7 +426,7 @@ static bool may_make(const struct wire_call *m)
 int preexec_call(struct shepherd *s, const struct wire_call *m)
 {
 	struct shepherd_child *c = *fork_child(s, m->tid);
-	struct deputy *d = c ? c->young : NULL;
+	struct deputy *d = c ? c->young : nullptr;
 	int r;
 
 	if (!d) /* it has just been killed, or its new agent makes the call again */
@@ -496,12 +496,12 @@ static int grow_soon(struct shepherd *s, struct shepherd_child *c)
 	return r == -ESRCH ? 0 : r;
 }
 
-/* NULL: it has just ended, or grown. */
+/* nullptr: it has just ended, or grown. */
 static struct shepherd_child *find_young(struct shepherd *s, int64_t pid)
 {
 	struct shepherd_child *c = *fork_child(s, pid);
 
-	return c && c->young ? c : NULL;
+	return c && c->young ? c : nullptr;
 }
 
 int preexec_grows(struct shepherd *s, const uint8_t *body, size_t n)
@@ -509,7 +509,7 @@ int preexec_grows(struct shepherd *s, const uint8_t *body, size_t n)
 	struct wire_young_grows m;
 	struct wire_signal_action one;
 	int r = wire_young_grows_decode(&m, body, n);
-	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
+	struct shepherd_child *c = r < 0 ? nullptr : find_young(s, m.pid);
 
 	if (!c)
 		return r;
@@ -529,7 +529,7 @@ int preexec_masks(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_mask m;
 	int r = wire_young_mask_decode(&m, body, n);
-	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
+	struct shepherd_child *c = r < 0 ? nullptr : find_young(s, m.pid);
 
 	if (c)
 		c->young->t.saved_mask = m.mask & ~NEVER_BLOCKED;
@@ -540,7 +540,7 @@ int preexec_action(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_action m;
 	int r = wire_young_action_decode(&m, body, n);
-	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
+	struct shepherd_child *c = r < 0 ? nullptr : find_young(s, m.pid);
 
 	if (!c)
 		return r;
@@ -554,7 +554,7 @@ int preexec_peak(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_peak m;
 	int r = wire_young_peak_decode(&m, body, n);
-	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
+	struct shepherd_child *c = r < 0 ? nullptr : find_young(s, m.pid);
 
 	if (!c)
 		return r;
@@ -570,7 +570,7 @@ int preexec_gone(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_young_gone m;
 	int r = wire_young_gone_decode(&m, body, n);
-	struct shepherd_child *c = r < 0 ? NULL : find_young(s, m.pid);
+	struct shepherd_child *c = r < 0 ? nullptr : find_young(s, m.pid);
 
 	if (!c)
 		return r;

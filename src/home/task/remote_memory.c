@@ -29,7 +29,8 @@ pid_t remote_memory_shepherd_of(pid_t pid)
 {
 	char text[24];
 	struct proc_stat st;
-	pid_t tracer = proc_read_status(pid, "TracerPid", text, sizeof(text)) < 0 ? 0 : (pid_t)strtol(text, NULL, 10);
+	pid_t tracer = proc_read_status(pid, "TracerPid", text, sizeof(text)) < 0 ? 0
+										  : (pid_t)strtol(text, nullptr, 10);
 
 	return tracer && tracer != getpid() && proc_read_stat(tracer, &st) == 0 && strcmp(st.comm, SHEPHERD_COMM) == 0
 		   ? tracer
@@ -53,7 +54,7 @@ static bool may_reach(pid_t caller, pid_t other)
 
 	return !getuid() || proc_read_uids(other, uids, gids) < 0 || uids[0] == getuid() || !idmap_are_ours(other) ||
 	       proc_read_status(caller, "CapEff", rights, sizeof(rights)) < 0 ||
-	       ((strtoull(rights, NULL, 16) & 1ULL << CAP_SYS_PTRACE) && idmap_are_ours(caller));
+	       ((strtoull(rights, nullptr, 16) & 1ULL << CAP_SYS_PTRACE) && idmap_are_ours(caller));
 }
 
 void remote_memory_needed(pid_t caller, const struct regs *regs)
@@ -75,7 +76,7 @@ void remote_memory_needed(pid_t caller, const struct regs *regs)
 		if (shepherd != asked && kill(shepherd, SIGTERM) < 0)
 			break;
 		asked = shepherd;
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	(void)prctl(PR_SET_NAME, SHEPHERD_COMM);
 	if (remote_memory_shepherd_of(pid))

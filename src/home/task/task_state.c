@@ -49,7 +49,7 @@ int task_state_listen(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, STATE_SIGNAL);
-	if (sigprocmask(SIG_BLOCK, &set, NULL) < 0)
+	if (sigprocmask(SIG_BLOCK, &set, nullptr) < 0)
 		return -errno;
 	fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	return fd < 0 ? -errno : fd;
@@ -124,15 +124,15 @@ struct deputy *task_state_take(struct shepherd *s, int fd, char *ret)
 	union note n;
 
 	if (read(fd, &info, sizeof(info)) != sizeof(info) || info.ssi_code != SI_QUEUE)
-		return NULL;
+		return nullptr;
 	n.word = info.ssi_ptr;
 	if (!n.state) {
 		answer(s, (pid_t)info.ssi_pid, n);
-		return NULL;
+		return nullptr;
 	}
 	d = threads_find(s, (pid_t)n.reader);
 	*ret = (char)n.state;
-	return d && (d->call.m.seq & SERIAL_MASK) == n.serial ? d : NULL;
+	return d && (d->call.m.seq & SERIAL_MASK) == n.serial ? d : nullptr;
 }
 
 void task_state_told(const struct wire_view_tell *m)

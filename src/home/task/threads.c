@@ -31,17 +31,17 @@ struct deputy *threads_add(struct shepherd *s, pid_t tid)
 	struct deputy **v = reallocarray(s->threads, s->threads_n + 1, sizeof(struct deputy *)), *d;
 
 	if (!v)
-		return NULL;
+		return nullptr;
 	s->threads = v;
 	d = calloc(1, sizeof(*d));
 	if (!d)
-		return NULL;
+		return nullptr;
 	d->image = calloc(1, sizeof(*d->image));
 	d->signals = signals_new_thread();
 	d->view = calloc(1, sizeof(*d->view));
 	if (!d->image || !d->signals || !d->view) {
 		free_deputy(d);
-		return NULL;
+		return nullptr;
 	}
 	d->s = s;
 	d->nice_told = -1;
@@ -63,7 +63,7 @@ void threads_remove(struct deputy *d)
 	memmove(&s->threads[i], &s->threads[i + 1], (s->threads_n - i - 1) * sizeof(struct deputy *));
 	s->threads_n--;
 	if (s->stopped == d)
-		s->stopped = NULL;
+		s->stopped = nullptr;
 	loop_remove(d->signal_timer);
 	mailbox_release(d);
 	tracee_release(&d->t);

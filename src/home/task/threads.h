@@ -6,7 +6,7 @@
 #include "home/core/deputy.h"
 #include "image/procfs.h"
 
-struct deputy *threads_add(struct shepherd *s, pid_t tid); /* NULL: out of memory */
+struct deputy *threads_add(struct shepherd *s, pid_t tid); /* nullptr: out of memory */
 void threads_remove(struct deputy *d); /* frees it */
 void threads_clear(struct shepherd *s);
 /* The deputy stands: it makes a thread, or ends, as its CALL says, and answers it. */

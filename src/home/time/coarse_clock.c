@@ -58,5 +58,5 @@ void coarse_clock_catch_up(const struct shepherd *s)
 	uint64_t now = clock_mono_ns(), lag = LAG_TICKS * ask_clock(clock_getres);
 
 	while (s->coarse->told_ns && ask_clock(clock_gettime) + lag < now && clock_mono_ns() < now + STALL_NS)
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 }

@@ -17,7 +17,7 @@
 bool deputy_obeys_end(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + DEPUTY_STEP_NS;
-	struct deputy *d = NULL;
+	struct deputy *d = nullptr;
 	struct tracee *t;
 	int r = 0, only = 0; /* `only` is the one signal to deliver if others with handlers are pending. */
 
@@ -32,7 +32,7 @@ bool deputy_obeys_end(struct shepherd *s)
 	}
 	if (!d)
 		return false;
-	undo_note_effect(s, EFFECT_SIGNAL, NULL);
+	undo_note_effect(s, EFFECT_SIGNAL, nullptr);
 	t = &d->t;
 	if (t->stop != TRACEE_RUNNING)
 		r = tracee_unmask(t);

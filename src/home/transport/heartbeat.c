@@ -184,7 +184,7 @@ static void watch_clock(struct shepherd *s)
 
 	if (fd < 0)
 		return;
-	if (timerfd_settime(fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, NULL) == 0)
+	if (timerfd_settime(fd, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET, &never, nullptr) == 0)
 		s->heartbeat->clock = loop_add_fd(s->loop, fd, EPOLLIN, on_clock, s);
 	if (s->heartbeat->clock)
 		s->heartbeat->clock_fd = fd;

@@ -12,7 +12,7 @@
 struct heartbeat {
 	void (*ping)(void *shepherd); /* The timer calls this to send LINK_PING. */
 	struct loop_watch *timer, *clock;
-	struct loop_watch *search; /* This timer runs while a link has no working connection; otherwise NULL. */
+	struct loop_watch *search; /* This timer runs while a link has no working connection; otherwise nullptr. */
 	int clock_fd; /* This reports when the wall clock is set. It is open for as long as it is watched. */
 	bool compresses; /* The log says that the link compresses. */
 	bool told_change; /* godwitd was told of new figures after the last answer. */
@@ -29,7 +29,7 @@ struct heartbeat {
 	uint8_t treat; /* This is an enum process_treat from godwitd, which LINK_PING passes on. */
 };
 
-struct heartbeat *heartbeat_new(void (*ping)(void *shepherd)); /* Returns NULL if memory is short. */
+struct heartbeat *heartbeat_new(void (*ping)(void *shepherd)); /* Returns nullptr if memory is short. */
 void heartbeat_wait_for_thaws(struct shepherd *s); /* From now on, no wait for a frozen deputy times out. */
 /* Prepares the heartbeat of a process's first link. The caller sends the first ping. */
 void heartbeat_start(struct shepherd *s);

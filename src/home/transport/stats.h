@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-struct served *stats_new(void); /* Returns NULL if memory is short. */
+struct served *stats_new(void); /* Returns nullptr if memory is short. */
 void stats_forget(struct shepherd *s); /* Resets the figures, in the shepherd of a child. */
 /* Records a read for the guest that started at `since_ns`, and has just ended. */
 void stats_note_read(struct shepherd *s, uint64_t since_ns);

@@ -55,7 +55,7 @@ static struct appended *find_inode(const struct appends *all, uint64_t device, u
 		if (all->v[i].device == device && all->v[i].inode == inode)
 			return &all->v[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct appended *find_file(const struct appends *all, const struct undo_descriptor *x)
@@ -182,16 +182,16 @@ static bool can_be_cut(int own, uint64_t *ret_size)
 	return true;
 }
 
-/* Returns NULL after an effect. */
+/* Returns nullptr after an effect. */
 static struct appended *add_file(struct shepherd *s, int fd, const struct undo_descriptor *x)
 {
 	struct appends *all = table_of(s);
 	struct appended *v, *f;
 
-	v = all ? reallocarray(all->v, all->n + 1, sizeof(*v)) : NULL;
+	v = all ? reallocarray(all->v, all->n + 1, sizeof(*v)) : nullptr;
 	if (!v) {
-		undo_note_effect(s, EFFECT_UNWATCHED, NULL);
-		return NULL;
+		undo_note_effect(s, EFFECT_UNWATCHED, nullptr);
+		return nullptr;
 	}
 	all->v = v;
 	f = &v[all->n++];
@@ -199,7 +199,7 @@ static struct appended *add_file(struct shepherd *s, int fd, const struct undo_d
 	if (all->watch && can_be_cut(x->copy, &f->size))
 		f->watch = watch_file(all, x->copy);
 	f->end = f->size;
-	return f->watch >= 0 || give_up(s, f, EFFECT_UNWATCHED) ? f : NULL;
+	return f->watch >= 0 || give_up(s, f, EFFECT_UNWATCHED) ? f : nullptr;
 }
 
 void appends_before(struct shepherd *s, int fd, struct undo_descriptor *x, int64_t at)

@@ -144,7 +144,7 @@ void effects_after_call(struct deputy *d, int64_t ret)
 	if (undo_is_idle(d->s))
 		return;
 	if (appended && ret < 0 && !took_nothing(ret))
-		undo_note_effect(d->s, EFFECT_WRITE_FAILED, NULL);
+		undo_note_effect(d->s, EFFECT_WRITE_FAILED, nullptr);
 	else if (appended)
 		effects_after_write(d->s, (int)m->args[0], place_of(m), ret > 0 ? (uint64_t)ret : 0);
 	else if (has_taken(d, ret))

@@ -97,12 +97,12 @@ struct undo_descriptor undo_describe(const struct shepherd *s, int fd)
 	return x;
 }
 
-/* Returns NULL if the descriptor is newer than the checkpoint, or if no checkpoint holds. */
+/* Returns nullptr if the descriptor is newer than the checkpoint, or if no checkpoint holds. */
 static struct undo_descriptor *old_descriptor(const struct shepherd *s, int fd)
 {
 	const struct undo *u = s->undo;
 
-	return (size_t)fd < u->fds_n && u->fds[fd].state == FD_OLD ? &u->fds[fd] : NULL;
+	return (size_t)fd < u->fds_n && u->fds[fd].state == FD_OLD ? &u->fds[fd] : nullptr;
 }
 
 bool undo_is_old(const struct shepherd *s, int fd)
@@ -238,13 +238,13 @@ void undo_note_signal(struct deputy *d, const siginfo_t *info)
 	if (undo_holds(d->s) && u->signals_n < ARRAY_SIZE(u->signals) && can_be_given_again(d, info->si_signo))
 		u->signals[u->signals_n++] = (struct undo_signal){d->t.pid, *info};
 	else
-		undo_note_effect(d->s, EFFECT_SIGNAL, NULL);
+		undo_note_effect(d->s, EFFECT_SIGNAL, nullptr);
 }
 
 void undo_note_guest_lives(struct shepherd *s)
 {
 	if (s->undo->signals_n)
-		undo_note_effect(s, EFFECT_SIGNAL, NULL);
+		undo_note_effect(s, EFFECT_SIGNAL, nullptr);
 }
 
 /* A descendant's standard output may be a pipe or file within the job, whose reader must not get anything twice. */
@@ -271,7 +271,7 @@ bool undo_note_output(struct shepherd *s, int fd, enum effect otherwise)
 	if (repeats)
 		undo_note_repeated(s);
 	else
-		undo_note_effect(s, otherwise, NULL);
+		undo_note_effect(s, otherwise, nullptr);
 	return repeats;
 }
 
@@ -283,7 +283,7 @@ void undo_note_seek(struct shepherd *s, int fd)
 		return;
 	x->moved = true;
 	if (!x->own)
-		undo_note_effect(s, EFFECT_POSITION, NULL);
+		undo_note_effect(s, EFFECT_POSITION, nullptr);
 }
 
 bool undo_may_close_new(struct shepherd *s, int fd)
@@ -322,7 +322,7 @@ void undo_before_append(struct shepherd *s, int fd, int64_t at)
 	if (x->copy < 0)
 		x->copy = proc_copy_fd(s->pid, fd);
 	if (x->copy < 0)
-		undo_note_effect(s, EFFECT_UNWATCHED, NULL);
+		undo_note_effect(s, EFFECT_UNWATCHED, nullptr);
 	else
 		appends_before(s, fd, x, at);
 }
@@ -339,7 +339,7 @@ int undo_read_mappings(const struct shepherd *s, struct image_maps *ret)
 {
 	int r = maps_copy(ret, &s->maps);
 
-	return r < 0 ? r : maps_read(ret, s->pid, false, NULL);
+	return r < 0 ? r : maps_read(ret, s->pid, false, nullptr);
 }
 
 static bool is_still_mapped(const struct image_maps *now, const struct image_vma *v)
@@ -365,7 +365,7 @@ void undo_check_mappings(struct shepherd *s)
 	for (size_t i = 0; same && i < files->n; i++)
 		same = is_still_mapped(&now, &files->v[i]);
 	if (!same && undo_holds(s))
-		undo_note_effect(s, EFFECT_UNMAP, NULL);
+		undo_note_effect(s, EFFECT_UNMAP, nullptr);
 }
 
 void undo_note_masks(struct shepherd *s)

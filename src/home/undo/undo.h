@@ -61,16 +61,16 @@ struct undo {
 	bool repeated; /* There has been output that will appear again. */
 	bool keeps_closed; /* The shepherd holds a file that the process has closed. */
 	uint64_t taken_ns;
-	struct link *image; /* The file with the image of the last checkpoint, or NULL. */
-	struct link *next_image; /* The file that is being written, or NULL. */
+	struct link *image; /* The file with the image of the last checkpoint, or nullptr. */
+	struct link *next_image; /* The file that is being written, or nullptr. */
 	struct undo_descriptor *fds; /* The descriptor's number is the index. */
 	size_t fds_n;
 	struct image_maps files; /* The image relies on these mappings of the deputy. */
 	struct undo_signal signals[4];
 	size_t signals_n;
-	/* This is NULL until godwitd sends an inotify instance, or the process writes to a file. */
+	/* This is nullptr until godwitd sends an inotify instance, or the process writes to a file. */
 	struct appends *appends;
-	struct inputs *inputs; /* This is NULL if the process has consulted nothing since the checkpoint. */
+	struct inputs *inputs; /* This is nullptr if the process has consulted nothing since the checkpoint. */
 };
 
 struct undo_descriptor {
@@ -84,7 +84,7 @@ struct undo_descriptor {
 	int copy; /* The shepherd keeps this copy of a closed or written descriptor; otherwise -1. */
 };
 
-struct undo *undo_new(void); /* Returns NULL if memory is short. */
+struct undo *undo_new(void); /* Returns nullptr if memory is short. */
 void undo_watch(struct shepherd *s); /* Enters UNDO_WATCHES from UNDO_IDLE, to which an effect leads back. */
 void undo_end(struct shepherd *s); /* Returns to UNDO_IDLE without an effect. */
 void undo_drop_images(struct shepherd *s); /* Closes both image files. */

@@ -154,5 +154,5 @@ const char *cpu_xstate_confines(const uint8_t *state, size_t n)
 	memcpy(&tagging, state + offsetof(struct xstate, tagging), sizeof(tagging));
 	if (tagging & PR_MTE_TCF_MASK)
 		return "memory tagging (MTE)";
-	return tagging & PR_TAGGED_ADDR_ENABLE ? "tagged addresses (PR_SET_TAGGED_ADDR_CTRL)" : NULL;
+	return tagging & PR_TAGGED_ADDR_ENABLE ? "tagged addresses (PR_SET_TAGGED_ADDR_CTRL)" : nullptr;
 }

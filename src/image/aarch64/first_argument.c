@@ -31,7 +31,8 @@ static uint64_t count_sleeps(pid_t tid)
 {
 	char text[32];
 
-	return proc_read_status(tid, "voluntary_ctxt_switches", text, sizeof(text)) == 0 ? strtoull(text, NULL, 10) : 0;
+	return proc_read_status(tid, "voluntary_ctxt_switches", text, sizeof(text)) == 0 ? strtoull(text, nullptr, 10)
+											 : 0;
 }
 
 static uint64_t count_transfers(pid_t tid)
@@ -114,7 +115,7 @@ static bool is_only_candidate(pid_t tid, const struct stop_glimpse *g)
 {
 	bool polls = g->call == SYS_epoll_pwait || g->call == SYS_epoll_pwait2;
 	bool (*is_candidate)(pid_t tid, int fd) = polls ? is_epoll : is_socket_with_timeout;
-	_cleanup_closedir_ DIR *dir = NULL;
+	_cleanup_closedir_ DIR *dir = nullptr;
 	uint64_t first = g->args[0];
 
 	if (first > INT32_MAX || !sysc_names((unsigned)g->call, g->args, (int)first) || !is_candidate(tid, (int)first))

@@ -41,7 +41,7 @@ uint64_t sigframe_return_address(const struct sigframe_action *action, uint64_t 
 
 	if (action->flags & SIGFRAME_RESTORER)
 		return action->restorer;
-	code = own ? memmem(own, VDSO_SEARCHED, RETURN_CODE, sizeof(RETURN_CODE) - 1) : NULL;
+	code = own ? memmem(own, VDSO_SEARCHED, RETURN_CODE, sizeof(RETURN_CODE) - 1) : nullptr;
 	return code ? vdso_start + (uint64_t)(code - own) : 0;
 }
 
@@ -147,7 +147,7 @@ static int take_sve(struct vectors *v, uint64_t at, uint32_t size, const struct 
 /* In the order in which a kernel writes them. Home's kernel judges any other frame. */
 static int read_records(struct vectors *v, uint64_t at, const struct sigframe_memory *mem)
 {
-	const uint64_t end = at + sizeof(((struct frame *)NULL)->records);
+	const uint64_t end = at + sizeof(((struct frame *)nullptr)->records);
 	struct fpsimd_context simd;
 	struct _aarch64_ctx head;
 	int r = 0;

@@ -43,7 +43,7 @@ int regset_put(pid_t pid, unsigned set, const void *p, size_t n)
 /* This way of reading waits for no page that a userfaultfd has yet to give; nobody has run into such a page. */
 bool stop_is_call_instruction(pid_t pid, uint64_t addr)
 {
-	long words = ptrace(PTRACE_PEEKTEXT, pid, addr & ~7ULL, NULL);
+	long words = ptrace(PTRACE_PEEKTEXT, pid, addr & ~7ULL, nullptr);
 
 	return memcmp((const char *)&words + (addr & 4), SYSCALL_CODE, SYSCALL_SIZE) == 0;
 }

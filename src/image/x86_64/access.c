@@ -119,10 +119,10 @@ static const struct form *find_form(unsigned prefix, unsigned opcode, unsigned d
 				     : suits && f->opcode == opcode && (f->digit == ANY || f->digit == digit))
 			return f;
 	}
-	return NULL;
+	return nullptr;
 }
 
-/* p is at the ModRM byte. Returns what follows the address, or NULL. */
+/* p is at the ModRM byte. Returns what follows the address, or nullptr. */
 static const uint8_t *decode_address(const uint8_t *p, unsigned rex, const struct regs *regs, uint64_t *ret)
 {
 	unsigned mode = *p >> 6, base = *p & 7;
@@ -136,7 +136,7 @@ static const uint8_t *decode_address(const uint8_t *p, unsigned rex, const struc
 		base = *p++ & 7;
 	}
 	if (mode == 3 || (mode == 0 && base == RBP))
-		return NULL;
+		return nullptr;
 	*ret += value_of(regs, base | (rex & REX_B ? 8 : 0));
 	if (mode)
 		*ret += take_constant(&p, mode == 1 ? 1 : 4);

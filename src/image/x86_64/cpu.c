@@ -57,7 +57,7 @@ static const struct cpu_component *component(const struct cpu_layout *l, uint32_
 		if (l->components[i].id == id)
 			return &l->components[i];
 	}
-	return NULL;
+	return nullptr;
 }
 
 ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf)
@@ -152,5 +152,5 @@ int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struc
 
 const char *cpu_xstate_confines(const uint8_t *state, size_t n)
 {
-	return NULL;
+	return nullptr;
 }

@@ -55,7 +55,7 @@ uint64_t detour_to_call(const struct detour *d, uint64_t ip);
 uint64_t detour_to_site(const struct detour *d, uint64_t ip);
 void detour_hide(const struct detour *d, struct regs *regs); /* the same for all registers of a thread */
 /* A thread that stands in the stub goes back to its trampoline, its call done or not begun. table: the windows as we
- * have them mapped, NULL if not. False: it is not in the stub. */
+ * have them mapped, nullptr if not. False: it is not in the stub. */
 bool detour_leave_stub(struct regs *regs, uint64_t stub, struct window *table);
 
 #endif

@@ -14,12 +14,12 @@ static_assert(sizeof(struct regs) == sizeof(struct user_regs_struct), "ptrace(2)
 
 int tracee_get_regs(struct tracee *t, struct regs *ret)
 {
-	return ptrace(PTRACE_GETREGS, t->pid, NULL, ret) == -1 ? -errno : 0;
+	return ptrace(PTRACE_GETREGS, t->pid, nullptr, ret) == -1 ? -errno : 0;
 }
 
 int tracee_set_regs(struct tracee *t, const struct regs *regs)
 {
-	return ptrace(PTRACE_SETREGS, t->pid, NULL, regs) == -1 ? -errno : 0;
+	return ptrace(PTRACE_SETREGS, t->pid, nullptr, regs) == -1 ? -errno : 0;
 }
 
 bool tracee_is_compat(struct tracee *t, const struct regs *regs)

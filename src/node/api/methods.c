@@ -45,5 +45,5 @@ const struct control_method node_methods[] = {
     {"org.godwit.Clients", method_clients, ACCESS_ADMIN, false},
     {"org.godwit.ClientRemove", method_client_remove, ACCESS_ADMIN, false},
     {"org.godwit.Doctor", doctor_start, ACCESS_ALL, false},
-    {NULL, NULL, ACCESS_ALL, false},
+    {nullptr, nullptr, ACCESS_ALL, false},
 };

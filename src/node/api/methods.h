@@ -25,7 +25,7 @@ void method_address(struct request *req);
 void method_forget(struct request *req);
 void method_meet(struct request *req);
 /* methods_cluster.c */
-struct departure *departure_new(void); /* NULL: out of memory */
+struct departure *departure_new(void); /* nullptr: out of memory */
 void method_leave(struct request *req);
 void leave_check(struct node *n); /* goes on with Leave when nothing is away or here any more */
 void method_nodes(struct request *req);
@@ -43,7 +43,7 @@ void method_register(struct request *req);
 void method_auto(struct request *req);
 void method_pin(struct request *req);
 void method_treat(struct request *req);
-/* The process, if the caller may move it; NULL: req has been answered. */
+/* The process, if the caller may move it; nullptr: req has been answered. */
 struct tracked *method_target(struct request *req, int pid);
 /* Rows of Processes. */
 json_t *method_tracked(const struct node *n, struct tracked *t);

@@ -54,11 +54,11 @@ static void leave_fail(struct node *n, unsigned away)
 
 	drain_look(n, &left);
 	n->leaving = n->expelling = false;
-	(void)!policy_open(n, NULL);
+	(void)!policy_open(n, nullptr);
 	log_warn("cannot leave the cluster: %u processes are still away, %u guests still here: %s", away,
 		 helpers_guests(n), left.text);
 	if (req) {
-		req->gone = NULL;
+		req->gone = nullptr;
 		if (drain_lacks_memory(&left))
 			req_refuse(req, REASON_NODE_FULL, "%s. Free memory there or end what is left, and try again",
 				   left.text);
@@ -84,7 +84,7 @@ static bool said_farewell(struct node *n)
 				(void)peer_get(n, v.node->name, v.node->address, v.node->port);
 		for (p = n->peers; p; p = p->next)
 			if (!p->left)
-				(void)!peer_send(p, NODE_FRAME(n, peer_leave, &m), NULL);
+				(void)!peer_send(p, NODE_FRAME(n, peer_leave, &m), nullptr);
 	}
 	for (p = n->peers; p && !p->waiting.len; p = p->next)
 		;
@@ -106,8 +106,8 @@ static void leave_end(struct node *n)
 		log_error("%s", e.text);
 	log_info("left the cluster");
 	if (req) {
-		req->gone = NULL;
-		req_reply(req, NULL);
+		req->gone = nullptr;
+		req_reply(req, nullptr);
 	}
 }
 
@@ -146,8 +146,8 @@ static void leave_gone(struct request *req, void *arg)
 {
 	struct node *n = arg;
 
-	n->departure->leaver = NULL; /* the leave itself goes on */
-	req_reply(req, NULL);
+	n->departure->leaver = nullptr; /* the leave itself goes on */
+	req_reply(req, nullptr);
 }
 
 void method_leave(struct request *req)
@@ -174,7 +174,7 @@ void method_leave(struct request *req)
 	n->departure->leaver = req;
 	req->gone = leave_gone;
 	req->gone_arg = n;
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 	exec_close(n);
 	leave_check(n);
 }
@@ -201,7 +201,7 @@ static const char *node_state_word(const struct node *n, const struct policy_nod
 static json_t *node_json(struct node *n, const struct policy_node_view *v)
 {
 	const struct policy_node *e = v->node;
-	const struct peer *p = v->health == POLICY_SELF ? NULL : peer_find(n, e->name);
+	const struct peer *p = v->health == POLICY_SELF ? nullptr : peer_find(n, e->name);
 	const char *state = node_state_word(n, v, p);
 	bool self = v->health == POLICY_SELF;
 	json_t *o;

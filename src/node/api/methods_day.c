@@ -27,13 +27,13 @@ static void path_of(const struct node *n, char *buf, size_t cap)
 
 void day_open(struct node *n)
 {
-	_cleanup_free_ char *text = NULL;
-	json_t *before = NULL;
+	_cleanup_free_ char *text = nullptr;
+	json_t *before = nullptr;
 	char path[300];
 
 	path_of(n, path, sizeof(path));
-	if (file_read_all(path, FILE_MAX, &text, NULL) == 0)
-		before = json_loads(text, 0, NULL);
+	if (file_read_all(path, FILE_MAX, &text, nullptr) == 0)
+		before = json_loads(text, 0, nullptr);
 	n->day = day_new(before, now_s());
 	json_decref(before);
 }
@@ -41,7 +41,7 @@ void day_open(struct node *n)
 static void save_day(const struct node *n)
 {
 	json_t *told = day_json(n->day);
-	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT | JSON_REAL_PRECISION(4)) : NULL;
+	_cleanup_free_ char *text = told ? json_dumps(told, JSON_COMPACT | JSON_REAL_PRECISION(4)) : nullptr;
 	char path[300];
 
 	path_of(n, path, sizeof(path));

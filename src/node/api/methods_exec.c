@@ -64,7 +64,7 @@ void method_exec_open(struct request *req)
 	struct node *n = req->data;
 	struct wire_peer_exec_open w = {.id = random_id(), .uid = req->uid};
 	struct user user;
-	const char *name = NULL;
+	const char *name = nullptr;
 	struct err e = {0};
 	bool files = false;
 	struct peer *p;
@@ -123,7 +123,7 @@ static uint64_t patience_left_ns(const struct node *n, const char *name)
 void method_patience(struct request *req)
 {
 	struct node *n = req->data;
-	const char *name = NULL;
+	const char *name = nullptr;
 
 	if (req_string(req, "node", true, NODE_NAME_MAX, &name) < 0)
 		return;
@@ -168,7 +168,7 @@ static uint64_t place_cost(struct node *n, const struct policy_node_view *v, uin
 	return ((uint64_t)v->expected_milli + 1000 + sent_to(n, v->node->name, now)->count * 1000) * 1000000 / power;
 }
 
-/* The least loaded of some nodes, NULL: of all; "" when none of them is up and takes guests. */
+/* The least loaded of some nodes, nullptr: of all; "" when none of them is up and takes guests. */
 static void place_among(struct node *n, const json_t *names, char ret[static NODE_NAME_MAX + 1])
 {
 	uint64_t now = clock_mono_ns(), least = UINT64_MAX, cost;
@@ -218,7 +218,7 @@ void method_place(struct request *req)
 		req_invalid(req, "nodes");
 		return;
 	} else if (n->settings.node_gatekeeper) {
-		place_among(n, NULL, to); /* the policy's own choice may be this node */
+		place_among(n, nullptr, to); /* the policy's own choice may be this node */
 	} else {
 		ev.place.bytes = 16 << 20; /* a command that has only started */
 		(void)policy_event(n, &ev, &v);

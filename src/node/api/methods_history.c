@@ -19,7 +19,7 @@
 struct wanted {
 	int64_t pid, since_us, last;
 	bool ended;
-	const char *find; /* NULL: all */
+	const char *find; /* nullptr: all */
 };
 
 /* Is it the last event of a process? */
@@ -65,7 +65,7 @@ static json_t *events_for(const struct request *req, const struct wanted *w)
 		if ((req->uid != 0 && req->uid != line->uid) || (w->pid && w->pid != line->pid) ||
 		    line->time_us < (uint64_t)w->since_us || (w->find && !may_match(line, w->find)))
 			continue;
-		event = json_loadb(line->text, line->len, 0, NULL);
+		event = json_loadb(line->text, line->len, 0, nullptr);
 		if ((w->ended && !is_end(event)) || (w->find && !event_matches(event, w->find))) {
 			json_decref(event);
 			continue;

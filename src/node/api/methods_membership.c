@@ -96,7 +96,7 @@ void method_init(struct request *req)
 		n->port = (uint16_t)own.port;
 	address_take(n, &own.wish);
 	if (keys_check_library(&e) < 0 ||
-	    key_monitor_ask(n, NODE_FRAME(n, keys_init, &(struct wire_keys_init){wire_str(n->name)}), -1, NULL, &e) <
+	    key_monitor_ask(n, NODE_FRAME(n, keys_init, &(struct wire_keys_init){wire_str(n->name)}), -1, nullptr, &e) <
 		0 ||
 	    node_enter_new(n, &e) < 0) {
 		req_refuse_err(req, &e);
@@ -125,13 +125,13 @@ void method_token(struct request *req)
 		req_refuse(req, REASON_NO_CLUSTER, "this node belongs to no cluster; godwit init makes one");
 	else if (fd < 0)
 		req_refuse(req, REASON_BUSY, "read the earlier replies before you ask for a token");
-	else if (key_monitor_ask(n, NODE_FRAME(n, keys_token, &m), fd, NULL, &e) < 0)
+	else if (key_monitor_ask(n, NODE_FRAME(n, keys_token, &m), fd, nullptr, &e) < 0)
 		req_refuse_err(req, &e);
 	else
 		req_answered(req);
 }
 
-/* text NULL: all. How many, or -errno with e. */
+/* text nullptr: all. How many, or -errno with e. */
 static int token_withdraw(struct node *n, const char *text, struct err *e)
 {
 	struct token_text which = {.id = 0};
@@ -140,7 +140,7 @@ static int token_withdraw(struct node *n, const char *text, struct err *e)
 	if (text && token_decode(text, &which, e) < 0)
 		return e->code;
 	k = (int)key_monitor_ask(n, NODE_FRAME(n, keys_withdraw, (&(struct wire_keys_withdraw){!text, which.id})), -1,
-				 NULL, e);
+				 nullptr, e);
 	if (k == 0 && text)
 		return err_reason(
 		    e, REASON_NODE_KEY, -ENOENT,
@@ -152,7 +152,7 @@ static int token_withdraw(struct node *n, const char *text, struct err *e)
 
 void method_token_withdraw(struct request *req)
 {
-	const char *token = NULL;
+	const char *token = nullptr;
 	struct err e = {0};
 	int k;
 
@@ -170,7 +170,7 @@ void method_token_withdraw(struct request *req)
 void method_join(struct request *req)
 {
 	struct node *n = req->data;
-	const char *token = NULL;
+	const char *token = nullptr;
 	struct err e = {0};
 	struct own own;
 
@@ -192,7 +192,7 @@ void method_join(struct request *req)
 void method_address(struct request *req)
 {
 	struct node *n = req->data;
-	const char *address = NULL;
+	const char *address = nullptr;
 	struct address_wish wish = {.far = false};
 	struct err e = {0};
 
@@ -219,7 +219,7 @@ void method_meet(struct request *req)
 {
 	struct node *n = req->data;
 	char text[ADDRESS_MAX];
-	const char *address = NULL;
+	const char *address = nullptr;
 	int64_t port = n->port;
 
 	if (req_string(req, "address", true, ADDRESS_MAX - 1, &address) < 0 ||
@@ -237,7 +237,7 @@ void method_forget(struct request *req)
 {
 	struct node *n = req->data;
 	struct policy_node_view v;
-	const char *name = NULL;
+	const char *name = nullptr;
 	struct err e = {0};
 
 	if (req_string(req, "node", true, NODE_NAME_MAX, &name) < 0)

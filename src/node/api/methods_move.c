@@ -34,7 +34,7 @@
 
 struct migrate {
 	struct node *node;
-	struct request *req; /* NULL: its client has gone */
+	struct request *req; /* nullptr: its client has gone */
 	struct loop_watch *tell;
 	pid_t pid;
 	char comm[16];
@@ -47,10 +47,10 @@ static void migrate_gone(struct request *req, void *arg)
 {
 	struct migrate *m = arg;
 
-	m->req = NULL;
+	m->req = nullptr;
 	loop_remove(m->tell);
-	m->tell = NULL;
-	req_reply(req, NULL); /* frees it */
+	m->tell = nullptr;
+	req_reply(req, nullptr); /* frees it */
 }
 
 /* Only memory takes so long. */
@@ -91,7 +91,7 @@ static void migrate_done(struct node *n, void *arg, const struct move_result *r)
 		free(m);
 		return;
 	}
-	m->req->gone = NULL;
+	m->req->gone = nullptr;
 	if (r->err.code && !m->dry_run) {
 		req_refuse_err(m->req, &r->err);
 		free(m);
@@ -138,7 +138,7 @@ void method_migrate(struct request *req)
 {
 	struct node *n = req->data;
 	char to[NODE_NAME_MAX + 1], text[ERR_TEXT_MAX];
-	const char *where = NULL;
+	const char *where = nullptr;
 	bool dry_run = false;
 	struct err e = {0};
 	struct migrate *m;
@@ -198,8 +198,8 @@ struct why {
 
 static void why_gone(struct request *req, void *arg)
 {
-	((struct why *)arg)->req = NULL;
-	req_reply(req, NULL);
+	((struct why *)arg)->req = nullptr;
+	req_reply(req, nullptr);
 }
 
 /* What the policy has against moving it by itself from here. */
@@ -228,7 +228,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	const char *call = t->last_home_reason == REASON_CALL_HOME ? t->call_counts.last_home : "";
 	char text[ERR_TEXT_MAX], comm[16];
 	json_t *channels = t->shepherd && t->host[0] && req_may_kill(req, t->ruid, t->suid) ? t->shepherd->channels
-											    : NULL;
+											    : nullptr;
 	struct policy_id id;
 	bool movable = true;
 	const json_t *one;
@@ -245,14 +245,14 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	if (explain_awaits_home(t, text, sizeof(text)))
 		(void)json_array_append_new(reasons, json_refusal(REASON_WAITS_MEMORY, text));
 	if (t->treat == TREAT_ALONE || t->treat == TREAT_IO)
-		(void)json_array_append_new(reasons,
-					    json_refusal(t->treat == TREAT_IO ? REASON_IO_BOUND : REASON_PINNED, NULL));
+		(void)json_array_append_new(
+		    reasons, json_refusal(t->treat == TREAT_IO ? REASON_IO_BOUND : REASON_PINNED, nullptr));
 	if (!t->host[0] && admission_keeps(n, t->comm))
-		(void)json_array_append_new(reasons, json_refusal(REASON_PROGRAM, NULL));
+		(void)json_array_append_new(reasons, json_refusal(REASON_PROGRAM, nullptr));
 	if (!t->family)
-		(void)json_array_append_new(reasons, json_refusal(automatic_reason(n, t), NULL));
+		(void)json_array_append_new(reasons, json_refusal(automatic_reason(n, t), nullptr));
 	if (explain_is_too_wide(n, t))
-		(void)json_array_append_new(reasons, json_refusal(REASON_MANY_THREADS, NULL));
+		(void)json_array_append_new(reasons, json_refusal(REASON_MANY_THREADS, nullptr));
 	policy_process_id(n, t, &id);
 	waits = start_queue_why(t, text, sizeof(text));
 	if (waits)
@@ -263,8 +263,9 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	reply = json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid, "comm",
 			  json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
 			  t->move ? "moving" : method_place_state(t), "movable", movable, "reasons", reasons,
-			  "last_home_reason", reason_word(t->last_home_reason), "last_home_call", *call ? call : NULL,
-			  "calls", call_counts_json(t), "usage", method_usage(n, t), "channels", channels);
+			  "last_home_reason", reason_word(t->last_home_reason), "last_home_call",
+			  *call ? call : nullptr, "calls", call_counts_json(t), "usage", method_usage(n, t), "channels",
+			  channels);
 	safety_json(t, reply);
 	spilling_json(t, reply);
 	req_reply(req, reply);
@@ -280,7 +281,7 @@ static void why_looked(struct node *n, void *arg, const struct move_result *r)
 	free(w);
 	if (!req)
 		return;
-	req->gone = NULL;
+	req->gone = nullptr;
 	if (!t) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "the process has ended");
 		return;
@@ -306,7 +307,7 @@ static bool why_guest(struct request *req, int64_t pid)
 {
 	struct node *n = req->data;
 	const struct tracked *t = tracked_find(n, (pid_t)pid);
-	const struct helper *h, *first = NULL;
+	const struct helper *h, *first = nullptr;
 	struct proc_stat st;
 	json_t *reasons;
 
@@ -351,7 +352,7 @@ void method_why(struct request *req)
 		req_refuse_err(req, &e);
 		return;
 	}
-	w = t->host[0] || t->move || !launcher_there(n) || !req_may_kill(req, t->ruid, t->suid) ? NULL
+	w = t->host[0] || t->move || !launcher_there(n) || !req_may_kill(req, t->ruid, t->suid) ? nullptr
 												: calloc(1, sizeof(*w));
 	if (w) {
 		*w = (struct why){.node = n, .req = req, .pid = t->pid};
@@ -360,7 +361,7 @@ void method_why(struct request *req)
 		/* A look at the process alone: to this node itself, which a dry run takes as "anywhere". */
 		if (move_start(n, t, n->name, true, MOVE_BY_HAND, why_looked, w, &e))
 			return;
-		req->gone = NULL;
+		req->gone = nullptr;
 		free(w);
 	}
 	json_t *reasons = json_array();
@@ -368,7 +369,7 @@ void method_why(struct request *req)
 	if (reason_kind(e.reason) == REASON_KIND_confine)
 		(void)json_array_append_new(reasons, json_refusal(e.reason, e.text));
 	else if (tracked_confined(t))
-		(void)json_array_append_new(reasons, json_refusal(tracked_confined(t), NULL));
+		(void)json_array_append_new(reasons, json_refusal(tracked_confined(t), nullptr));
 	why_answer(n, req, t, reasons);
 }
 

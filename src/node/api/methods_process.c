@@ -161,7 +161,7 @@ void method_where(struct request *req)
 		return;
 	}
 	if (t && t->start_time != st.start_time)
-		t = NULL;
+		t = nullptr;
 	req_reply(req, json_pack("{s:I, s:s, s:s, s:s}", "pid", (json_int_t)pid, "home", n->name, "node",
 				 t ? tracked_place(n, t) : n->name, "state",
 				 t && t->move && !move_is_dry_run(t) ? "moving"
@@ -179,26 +179,26 @@ struct tracked *method_target(struct request *req, pid_t pid)
 	gid_t gids[4];
 
 	if (req_int(req, "start", false, 0, INT64_MAX, &start) < 0)
-		return NULL;
+		return nullptr;
 	/* Rights as they are now, not as they were when the process became known: it may have changed its user. */
 	if (proc_read_uids(pid, uids, gids) < 0) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %d on this node%s", pid,
 			   sampler_hides(&n->sampler));
-		return NULL;
+		return nullptr;
 	}
 	if (!req_may_kill(req, uids[0], uids[2])) {
 		req_refuse(req, REASON_NOT_PERMITTED, "process %d belongs to another user", pid);
-		return NULL;
+		return nullptr;
 	}
 	struct tracked *t = tracked_get(n, pid, &e);
 
 	if (!t) {
 		req_refuse_err(req, &e);
-		return NULL;
+		return nullptr;
 	}
 	if (start && t->start_time != (uint64_t)start) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "the process has ended; %d is another one now", pid);
-		return NULL;
+		return nullptr;
 	}
 	t->ruid = uids[0];
 	t->suid = uids[2];
@@ -207,7 +207,7 @@ struct tracked *method_target(struct request *req, pid_t pid)
 
 static int req_treat(struct request *req, const char *name, bool needed, enum process_treat *ret)
 {
-	const char *word = NULL;
+	const char *word = nullptr;
 	int r = req_string(req, name, needed, NODE_NAME_MAX, &word);
 
 	if (r < 0 || !word)
@@ -231,7 +231,7 @@ static void set_treat(struct request *req, pid_t pid, enum process_treat treat, 
 		t->treat = treat;
 	families_save_soon(n);
 	measure_report(t);
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 void method_treat(struct request *req)
@@ -308,7 +308,7 @@ void method_register(struct request *req)
 {
 	struct node *n = req->data;
 	int64_t pid = req->pid;
-	const char *node = NULL;
+	const char *node = nullptr;
 	enum process_treat treat = TREAT_AUTO;
 	const char *command = "", *wish;
 	bool pin = false, home = false, report = false;
@@ -367,7 +367,7 @@ void method_reads(struct request *req)
 {
 	struct policy_event ev = {.type = POLICY_EV_READS, .now_ns = clock_mono_ns()};
 	int64_t thread = 0, bytes = 0, opens = 0;
-	const char *node = NULL;
+	const char *node = nullptr;
 	struct tracked *t;
 	char pid[16] = "";
 
@@ -377,11 +377,11 @@ void method_reads(struct request *req)
 	    req_int(req, "opens", true, 0, INT32_MAX, &opens) < 0)
 		return;
 	(void)!proc_read_status((pid_t)thread, "Tgid", pid, sizeof(pid));
-	t = tracked_find(req->data, (pid_t)strtol(pid, NULL, 10));
+	t = tracked_find(req->data, (pid_t)strtol(pid, nullptr, 10));
 	ev.reads = (struct policy_remote_reads){
 	    .pid = t ? t->pid : 0, .bytes = (uint64_t)bytes, .opens = (uint64_t)opens};
 	(void)snprintf(ev.reads.node, sizeof(ev.reads.node), "%s", node);
-	if (t && policy_event(t->node, &ev, NULL) == 0)
+	if (t && policy_event(t->node, &ev, nullptr) == 0)
 		measure_ask_counts(t);
 	req_reply(req, json_object());
 }
@@ -390,7 +390,7 @@ void method_auto(struct request *req)
 {
 	struct node *n = req->data;
 	struct automatic_state state;
-	const char *set = NULL;
+	const char *set = nullptr;
 	int r;
 
 	if (req_string(req, "set", false, NODE_NAME_MAX, &set) < 0 || user_puts_off(req, method_auto))

@@ -28,7 +28,7 @@ static void listing_end(struct request *req, void *arg)
 
 static void write_row(struct request *req, struct listing *l, json_t *row)
 {
-	_cleanup_free_ char *text = row ? json_dumps(row, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
+	_cleanup_free_ char *text = row ? json_dumps(row, JSON_COMPACT | JSON_ENCODE_ANY) : nullptr;
 
 	if (!row)
 		return;
@@ -44,20 +44,20 @@ static bool is_other(const struct sample_proc *p)
 	return !p->kernel && !sample_is_unmovable(p->comm) && p->pid != 1 && !proc_has_ended(p->state, p->threads);
 }
 
-/* NULL: it has ended. */
+/* nullptr: it has ended. */
 static json_t *row_of(struct node *n, pid_t pid, bool all)
 {
 	struct tracked *known = tracked_find(n, pid), t;
-	struct sample_proc *p = all ? sampler_find(&n->sampler, pid) : NULL;
+	struct sample_proc *p = all ? sampler_find(&n->sampler, pid) : nullptr;
 	uid_t uids[4];
 	gid_t gids[4];
 
 	if (known)
-		return tracked_ended_unseen(known) ? NULL : method_tracked(n, known);
+		return tracked_ended_unseen(known) ? nullptr : method_tracked(n, known);
 	if (p && p->uid == (uid_t)-1 && proc_read_uids(pid, uids, gids) == 0)
 		p->uid = uids[0];
 	if (!p || p->uid == (uid_t)-1 || !is_other(p))
-		return NULL;
+		return nullptr;
 	t = (struct tracked){.pid = pid, .ruid = p->uid};
 	(void)snprintf(t.comm, sizeof(t.comm), "%s", p->comm);
 	return method_tracked(n, &t);

@@ -33,7 +33,7 @@ json_t *processors_admits(struct node *n, const json_t *params, struct err *e)
 	json_get_text(params, "user", user, sizeof(user));
 	for (; cpu.n < json_array_size(bytes) && cpu.n < sizeof(cpu.bytes); cpu.n++)
 		cpu.bytes[cpu.n] = (uint8_t)json_integer_value(json_array_get(bytes, cpu.n));
-	return admission_check_cpu(n, home, &cpu, e) < 0 || admission_check(n, home, user, e) < 0 ? NULL
+	return admission_check_cpu(n, home, &cpu, e) < 0 || admission_check(n, home, user, e) < 0 ? nullptr
 												  : json_object();
 }
 
@@ -41,7 +41,7 @@ json_t *processors_admits(struct node *n, const json_t *params, struct err *e)
 
 struct asked {
 	struct count *count;
-	struct question *question; /* NULL: it has answered, or was not asked */
+	struct question *question; /* nullptr: it has answered, or was not asked */
 	json_t *row;
 };
 
@@ -88,7 +88,7 @@ static void finish(struct count *c)
 		all += cpus;
 		home += is_true(row, "self") ? cpus : 0;
 	}
-	c->req->gone = NULL;
+	c->req->gone = nullptr;
 	req_reply(c->req,
 		  json_pack("{s:I, s:I, s:o}", "processors", whole(all), "home", whole(home), "nodes", c->rows));
 	free(c);
@@ -109,14 +109,14 @@ static void answered(struct node *n, void *arg, json_t *answer, const struct err
 {
 	struct asked *a = arg;
 
-	a->question = NULL;
+	a->question = nullptr;
 	if (!answer)
 		note_refusal(a->row, e);
 	if (!--a->count->open)
 		finish(a->count);
 }
 
-/* By what this node knows of the other. NULL: nothing is in the way. */
+/* By what this node knows of the other. nullptr: nothing is in the way. */
 static const char *obstacle(const struct node *n, const json_t *node, struct err *e)
 {
 	const char *name = text_of(node, "name");
@@ -131,7 +131,7 @@ static const char *obstacle(const struct node *n, const json_t *node, struct err
 		(void)err_set(e, -EBUSY, "%s is an %s machine", name, text_of(node, "kind"));
 	else if (is_true(node, "blocked"))
 		(void)err_set(e, -EBUSY, "%s takes no guests", name);
-	return e->code ? e->text : NULL;
+	return e->code ? e->text : nullptr;
 }
 
 static void ask(struct node *n, struct asked *a, const json_t *node, const json_t *params)
@@ -154,7 +154,7 @@ static json_t *introduce(const struct node *n, uid_t uid)
 	struct cpu_features cpu;
 	struct user user;
 
-	if (user_by_uid(uid, &user, NULL) < 0)
+	if (user_by_uid(uid, &user, nullptr) < 0)
 		user.name[0] = '\0';
 	cpu_features_here(&cpu);
 	for (size_t i = 0; i < cpu.n; i++)
@@ -165,7 +165,7 @@ static json_t *introduce(const struct node *n, uid_t uid)
 void method_processors(struct request *req)
 {
 	struct node *n = req->data;
-	json_auto_t *nodes = NULL, *params = NULL;
+	json_auto_t *nodes = nullptr, *params = nullptr;
 	struct count *c;
 	json_t *node;
 	size_t i;

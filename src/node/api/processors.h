@@ -8,7 +8,7 @@
 
 struct node;
 
-/* The question "admits" of another daemon, {home, user, cpu}: an empty object, or NULL with why not in e. */
+/* The question "admits" of another daemon, {home, user, cpu}: an empty object, or nullptr with why not in e. */
 json_t *processors_admits(struct node *n, const json_t *params, struct err *e);
 
 #endif

@@ -10,7 +10,7 @@
 void method_writes_lost(struct request *req)
 {
 	int64_t pid = 0, parent = 0, session = 0, uid = 0;
-	const char *command = NULL, *why = NULL;
+	const char *command = nullptr, *why = nullptr;
 
 	if (req_int(req, "pid", true, 0, INT32_MAX, &pid) < 0 ||
 	    req_int(req, "parent", true, 0, INT32_MAX, &parent) < 0 ||

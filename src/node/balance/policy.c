@@ -94,7 +94,7 @@ void policy_reconfigure(struct node *n)
 	struct policy_event ev = {.type = POLICY_EV_CONFIG, .now_ns = clock_mono_ns()};
 
 	config_fill(n, &ev.config);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 enum machine_kind policy_kind_of(const struct policy_node *node)
@@ -152,7 +152,7 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 	if (WIRE_STATE_KIND(e->state) != MACHINE_KIND)
 		ev.entry.state |= POLICY_FOREIGN;
 	if (config_name_ok(ev.entry.name) && !members_removed(n, ev.entry.name))
-		(void)policy_event(n, &ev, NULL);
+		(void)policy_event(n, &ev, nullptr);
 	/* Its connection may lead to where it was. */
 	if (peer_find(n, ev.entry.name) && policy_node_find(n->policy, ev.entry.name, &v))
 		(void)peer_get(n, ev.entry.name, v.node->address, v.node->port);
@@ -168,7 +168,7 @@ void policy_process_gone(struct tracked *t)
 	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
 
 	policy_process_id(t->node, t, &ev.id);
-	(void)policy_event(t->node, &ev, NULL);
+	(void)policy_event(t->node, &ev, nullptr);
 }
 
 int policy_register(struct tracked *t, enum policy_wait wait)
@@ -179,7 +179,7 @@ int policy_register(struct tracked *t, enum policy_wait wait)
 	ev.job.start_time = t->start_time;
 	ev.job.uid = t->ruid;
 	ev.job.wait = wait;
-	return policy_event(t->node, &ev, NULL);
+	return policy_event(t->node, &ev, nullptr);
 }
 
 unsigned policy_reason_number(unsigned why)
@@ -213,7 +213,7 @@ static void do_gossip(struct node *n, const struct policy_action *a, const struc
 		policy_to_wire(all->asked[a->node.ask - 1], &entries[k++]);
 	m.entries = (struct wire_list){.items = entries, .count = k};
 	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &m),
-			 NULL); /* a node that cannot be reached becomes known by its connection's failure */
+			 nullptr); /* a node that cannot be reached becomes known by its connection's failure */
 	free(entries);
 }
 
@@ -228,13 +228,13 @@ void policy_move_done(struct node *n, const struct policy_move *m)
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
 	bool barred = m->reason == REASON_NODE_BLOCKED;
 
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 	if (m->ok || m->target_fault || !(barred || policy_means_misfit(m->reason)))
 		return;
 	ev = (struct policy_event){
 	    .type = barred ? POLICY_EV_BARRED : POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
 	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 static void do_move(struct node *n, const struct policy_action *a)
@@ -403,7 +403,7 @@ static void guest_event(struct node *n, struct helper *h)
 	ev.process.rss = h->rss;
 	ev.process.arrived_ns = h->arrived_ns;
 	ev.process.calls = policy_calls_counted(policy_params(n->policy), h->calls_per_s, h->call_us);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 /* What guests want: an agent reports what its guest has got, but that it waited for a CPU only /proc tells.
@@ -421,7 +421,7 @@ static uint32_t guest_demands(struct node *n)
 	}
 	for (i = 0; i < n->sampler.n_procs; i++) {
 		p = &n->sampler.procs[i];
-		h = p->load_milli && !p->godwit && !p->kernel ? helper_find_guest(n, p->pid, p->ppid) : NULL;
+		h = p->load_milli && !p->godwit && !p->kernel ? helper_find_guest(n, p->pid, p->ppid) : nullptr;
 		if (h)
 			h->demand_milli += p->load_milli;
 	}
@@ -457,7 +457,7 @@ static void on_tick(void *arg)
 	loop_remove(take_ptr(n->tick));
 	if (gap < NSEC_PER_SEC)
 		n->tick = loop_add_timer(n->loop, ev.now_ns + gap, on_tick, n);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 	run_actions(n); /* before anything else of this second starts a move */
 }
 
@@ -470,7 +470,7 @@ void policy_guest_figures(struct helper *h)
 	    (uint64_t)h->calls_per_s * MAX(h->call_us, policy_params(n->policy)->call_us) < h->cpu_milli * 1000ULL)
 		return;
 	guest_event(n, h);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 /* TCP's shortest round trip, which no busy processor has lengthened. */
@@ -484,7 +484,7 @@ static void trip_events(struct node *n)
 		ev.trip.us = (uint32_t)MIN(peer_trip_ns(p) / NSEC_PER_USEC, UINT32_MAX);
 		text_copy(ev.trip.name, sizeof(ev.trip.name), p->name);
 		if (ev.trip.us && own_us + ev.trip.us != policy_call_us(n->policy, p->name))
-			(void)policy_event(n, &ev, NULL);
+			(void)policy_event(n, &ev, nullptr);
 	}
 }
 
@@ -496,7 +496,7 @@ static uint64_t still_held(uint64_t bytes, uint64_t left_ns)
 
 static void add_deputy(struct node *n, struct tracked *t, void *sum)
 {
-	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(&n->sampler, t->pid) : NULL;
+	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(&n->sampler, t->pid) : nullptr;
 
 	/* It keeps pages of mapped files, too, which nobody waits for. */
 	if (p && still_held(p->rss, t->arrived_ns))
@@ -511,7 +511,7 @@ static void held_event(struct node *n)
 	for (const struct helper *h = n->helpers; h; h = h->next)
 		ev.held += h->left_ns ? still_held(h->rss, h->left_ns) : 0;
 	if (ev.held)
-		(void)policy_event(n, &ev, NULL);
+		(void)policy_event(n, &ev, nullptr);
 }
 
 void policy_second(struct node *n, uint64_t dt_ns)
@@ -528,7 +528,7 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	ev.sample.mem_free = guest_memory_left(n);
 	ev.sample.stalled_milli = n->sampler.stalled_milli;
 	ev.sample.faults = n->sampler.faults;
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 	measure_second(n);
 	for (h = n->helpers; h; h = h->next) {
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns) {

@@ -32,7 +32,7 @@ unsigned policy_freshest(struct node *n, const struct policy_node **window, unsi
 void policy_guest_figures(struct helper *h); /* its agent has told new ones */
 void policy_second(struct node *n, uint64_t dt_ns); /* SAMPLE, PROCESS..., TICK */
 void policy_reconfigure(struct node *n);
-/* from: whose connection it came on, NULL if none; what a node says of itself is believed before what others say. */
+/* from: whose connection it came on, nullptr if none; what a node says of itself is believed before what others say. */
 void policy_entry(struct node *n, const struct wire_node_entry *e, const char *from);
 enum machine_kind policy_kind_of(const struct policy_node *node);
 void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to);

@@ -37,7 +37,7 @@ int record_open(struct node *n, struct err *e)
 	if (!n->recorder)
 		return err_set(e, -ENOMEM, "out of memory");
 	fd = open(n->cfg.record, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
-	n->recorder->f = fd < 0 ? NULL : fdopen(fd, "w");
+	n->recorder->f = fd < 0 ? nullptr : fdopen(fd, "w");
 	if (!n->recorder->f) {
 		int r = -errno;
 
@@ -87,7 +87,7 @@ void record_start(struct node *n, const struct policy_limits *limits, const stru
 
 void record_step(struct node *n, const struct policy_event *ev, int result, const struct policy_actions *act)
 {
-	struct policy_record *r = n->recorder ? &n->recorder->record : NULL;
+	struct policy_record *r = n->recorder ? &n->recorder->record : nullptr;
 
 	if (!r)
 		return;

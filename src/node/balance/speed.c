@@ -94,7 +94,7 @@ void speed_cpu_model(char *buf, size_t cap)
 	if (file_read_small("/proc/cpuinfo", text, sizeof(text)) < 0)
 		return;
 	line = strstr(text, key);
-	line = line ? strchr(line, ':') : NULL;
+	line = line ? strchr(line, ':') : nullptr;
 	if (!line)
 		return;
 	line += 1 + strspn(line + 1, " \t");

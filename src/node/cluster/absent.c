@@ -26,7 +26,7 @@ static void drop(struct absent **at)
 
 void absent_note(struct node *n, const char *name, const char *address, uint16_t port)
 {
-	struct absent *a = port && *address && config_name_ok(name) ? calloc(1, sizeof(*a)) : NULL;
+	struct absent *a = port && *address && config_name_ok(name) ? calloc(1, sizeof(*a)) : nullptr;
 	unsigned kept = 1;
 
 	if (!a)

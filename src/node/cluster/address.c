@@ -136,7 +136,7 @@ static enum address_kind kind_there(const struct ifaddrs *i, const struct sockad
 enum address_kind address_kind(const char *address)
 {
 	enum address_kind kind = ADDRESS_FAR, one;
-	struct ifaddrs *list = NULL, *i;
+	struct ifaddrs *list = nullptr, *i;
 	struct sockaddr_storage sa;
 
 	if (!parse_address(address, &sa))
@@ -180,7 +180,7 @@ static bool leads_inward(const char *interface)
 static bool first_of_interfaces(char ret[ADDRESS_MAX])
 {
 	static const sa_family_t families[] = {AF_INET, AF_INET6, AF_INET, AF_INET6};
-	struct ifaddrs *list = NULL, *i;
+	struct ifaddrs *list = nullptr, *i;
 	struct sockaddr_storage sa;
 	bool found = false;
 
@@ -227,7 +227,7 @@ static bool find_speaking(const struct peer *peers, const char *now, char ret[AD
 
 void address_find(char ret[ADDRESS_MAX])
 {
-	if (!find_speaking(NULL, "", ret) && !first_of_interfaces(ret))
+	if (!find_speaking(nullptr, "", ret) && !first_of_interfaces(ret))
 		(void)snprintf(ret, ADDRESS_MAX, "127.0.0.1");
 }
 
@@ -336,7 +336,7 @@ const char *address_configured(const struct node *n)
 		return n->cfg.advertise;
 	for (i = 0; i < ARRAY_SIZE(all) && strcmp(n->cfg.listen, all[i]) != 0; i++)
 		;
-	return i < ARRAY_SIZE(all) ? NULL : n->cfg.listen;
+	return i < ARRAY_SIZE(all) ? nullptr : n->cfg.listen;
 }
 
 /* A machine with two networks may have lost the one to which all known addresses belong, and have met a node by the

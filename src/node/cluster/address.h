@@ -48,7 +48,7 @@ struct address_wish {
  * other node could reach this one there. found: what the name ret->given leads to; without it, a name gives -EAGAIN. */
 int address_read(const char *typed, const struct addrinfo *found, struct address_wish *ret, struct err *e) _must_check_;
 
-/* The address that the configuration says; NULL: none. */
+/* The address that the configuration says; nullptr: none. */
 const char *address_configured(const struct node *n);
 /* What the administrator should know of the address that the node has now: an array of sentences. */
 json_t *address_warnings(const struct node *n, const struct address_wish *w);

@@ -153,7 +153,7 @@ static int load_one(struct node *n, const json_t *o)
 	json_get_text(o, "secret", secret, sizeof(secret));
 	json_get_text(o, "user", k->user, sizeof(k->user));
 	json_get_text(o, "name", k->label, sizeof(k->label));
-	k->id = strtoull(id, NULL, 16);
+	k->id = strtoull(id, nullptr, 16);
 	k->uid = (uid_t)json_get_int(o, "uid", UINT32_MAX);
 	k->made = json_get_int(o, "made", 0);
 	k->expires = json_get_int(o, "expires", 0);
@@ -170,17 +170,17 @@ static int load_one(struct node *n, const json_t *o)
 
 void clients_load(struct node *n)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char path[300];
 	json_t *doc;
 	size_t i;
 	int r;
 
 	file_path(n, path, sizeof(path));
-	r = file_read_all(path, FILE_MAX, &text, NULL);
+	r = file_read_all(path, FILE_MAX, &text, nullptr);
 	if (r == -ENOENT)
 		return;
-	doc = r < 0 ? NULL : json_loads(text, 0, NULL);
+	doc = r < 0 ? nullptr : json_loads(text, 0, nullptr);
 	for (i = json_array_size(doc); r >= 0 && i > 0; i--)
 		r = load_one(n, json_array_get(doc, i - 1));
 	if (r < 0 || !json_is_array(doc)) {
@@ -288,7 +288,7 @@ int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *bod
 	c->submission->ask = ask;
 	if (may_open(n, k, m.protocol, &why) < 0) {
 		log_some(LOG_INFO_, "a client is refused: %s", why.text);
-		client_ready(n, ask, &why, 0, NULL);
+		client_ready(n, ask, &why, 0, nullptr);
 	} else {
 		exec_open_client(n, k->id, k->user, k->uid, ask);
 	}
@@ -317,7 +317,7 @@ static struct client_key *make_key(struct node *n, const struct user *user, cons
 
 	if (!k) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	*k = (struct client_key){.next = n->clients, .id = random_id(), .uid = user->uid, .made = now_seconds()};
 	k->expires = seconds ? k->made + seconds : 0;
@@ -328,13 +328,13 @@ static struct client_key *make_key(struct node *n, const struct user *user, cons
 	if (save_keys(n, e) == 0)
 		return k;
 	drop_key(n, k);
-	return NULL;
+	return nullptr;
 }
 
 void method_client_add(struct request *req)
 {
 	struct node *n = req->data;
-	const char *user = NULL, *label = "";
+	const char *user = nullptr, *label = "";
 	const struct client_key *k;
 	struct user found;
 	char secret[SECRET_TEXT], line[400];
@@ -392,13 +392,13 @@ void method_clients(struct request *req)
 void method_client_remove(struct request *req)
 {
 	struct node *n = req->data;
-	const char *id = NULL;
+	const char *id = nullptr;
 	struct client_key *k;
 	struct err e = {0};
 
 	if (req_string(req, "id", true, 16, &id) < 0)
 		return;
-	k = find_key(n, strtoull(id, NULL, 16));
+	k = find_key(n, strtoull(id, nullptr, 16));
 	if (!k) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "this node knows no client %s", id);
 		return;
@@ -410,5 +410,5 @@ void method_client_remove(struct request *req)
 	if (save_keys(n, &e) < 0)
 		req_refuse_err(req, &e);
 	else
-		req_reply(req, NULL);
+		req_reply(req, nullptr);
 }

@@ -41,12 +41,12 @@ static bool is_probe(const struct conn *c)
 static void conn_detach(struct conn *c)
 {
 	if (c->peer && c->peer->out == c)
-		c->peer->out = NULL;
+		c->peer->out = nullptr;
 	if (c->peer && c->peer->in == c)
-		c->peer->in = NULL;
+		c->peer->in = nullptr;
 	if (is_probe(c))
-		c->peer->reach.probe = NULL;
-	c->peer = NULL;
+		c->peer->reach.probe = nullptr;
+	c->peer = nullptr;
 }
 
 void conn_free(struct conn *c)
@@ -78,7 +78,7 @@ static struct conn *conn_add(struct node *n, enum conn_state state)
 	struct conn *c = calloc(1, sizeof(*c));
 
 	if (!c)
-		return NULL;
+		return nullptr;
 	*c = (struct conn){.next = n->conns, .node = n, .fd = -1, .state = state};
 	n->conns = c;
 	return c;
@@ -99,7 +99,7 @@ struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t ev
 
 	if (!c)
 		(void)close(fd);
-	else if (conn_watch(c, fd, events, NULL) < 0)
+	else if (conn_watch(c, fd, events, nullptr) < 0)
 		conn_free(take_ptr(c));
 	return c;
 }
@@ -118,7 +118,7 @@ static void name_found(void *arg, int fd, const struct err *e)
 	struct conn *c = arg;
 	struct err why = *e;
 
-	c->lookup = NULL;
+	c->lookup = nullptr;
 	c->state = CONN_DIAL;
 	if (fd < 0 || conn_watch(c, fd, EPOLLOUT, &why) < 0)
 		conn_fail(c, &why);
@@ -187,7 +187,7 @@ static void conn_late(void *arg)
 	struct conn *c = arg;
 	struct err e = {0};
 
-	c->deadline = NULL;
+	c->deadline = nullptr;
 	(void)err_set(&e, -ETIMEDOUT, "%s does not answer", c->peer ? c->peer->name : "the other end");
 	conn_fail(c, &e);
 }
@@ -217,7 +217,7 @@ void conn_has_met(struct conn *c, const struct err *e)
 
 	if (!req)
 		return;
-	req->gone = NULL;
+	req->gone = nullptr;
 	if (e)
 		req_refuse(req, e->reason ? e->reason : REASON_NODE_UNREACHABLE, "%s", e->text);
 	else
@@ -227,8 +227,8 @@ void conn_has_met(struct conn *c, const struct err *e)
 
 static void meet_gone(struct request *req, void *arg)
 {
-	((struct conn *)arg)->met = NULL; /* they meet all the same */
-	req_reply(req, NULL);
+	((struct conn *)arg)->met = nullptr; /* they meet all the same */
+	req_reply(req, nullptr);
 }
 
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port)
@@ -431,7 +431,7 @@ static int finish_probe(struct conn *c, struct err *e)
 	if (strcmp(link_peer_name(c->link), p->name) != 0)
 		return err_reason(e, REASON_NODE_UNREACHABLE, -EADDRINUSE, "%s answers there", link_peer_name(c->link));
 	conn_free(c);
-	reach_found(p, NULL);
+	reach_found(p, nullptr);
 	return 0;
 }
 
@@ -536,7 +536,7 @@ static bool is_silent(const struct conn *c)
  * the oldest that has said nothing. */
 static bool make_place(struct node *n, const uint8_t from[static 16])
 {
-	struct conn *c, *waiting[HALF_OPEN_MAX], *spare = NULL;
+	struct conn *c, *waiting[HALF_OPEN_MAX], *spare = nullptr;
 	unsigned k = 0, most;
 	struct err e = {0};
 

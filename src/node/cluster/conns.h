@@ -30,13 +30,13 @@ struct submission;
 struct conn {
 	struct conn *next;
 	struct node *node;
-	struct peer *peer; /* NULL: not known yet, or a joining node's */
-	struct join *join; /* of a connection of kind J, else NULL */
-	struct submission *submission; /* of a connection of kind C, else NULL */
-	struct request *met; /* who wants to know whom we meet there; else NULL */
+	struct peer *peer; /* nullptr: not known yet, or a joining node's */
+	struct join *join; /* of a connection of kind J, else nullptr */
+	struct submission *submission; /* of a connection of kind C, else nullptr */
+	struct request *met; /* who wants to know whom we meet there; else nullptr */
 	struct lookup *lookup; /* in CONN_NAME */
 	struct loop_watch *watch, *deadline;
-	struct link *link; /* NULL before TLS */
+	struct link *link; /* nullptr before TLS */
 	int fd; /* -1 in CONN_NAME, and once it is the link's */
 	enum conn_state state;
 	uint8_t kind;
@@ -47,8 +47,9 @@ struct conn {
 	uint8_t from[16]; /* then: its address, of IPv6 the network */
 };
 
-struct conn *conn_new(struct node *n, int fd, enum conn_state state, uint32_t events); /* takes fd; NULL: no memory */
-/* Begins to connect to an address or a name, and waits for nothing. NULL: e says why. */
+struct conn *conn_new(struct node *n, int fd, enum conn_state state,
+		      uint32_t events); /* takes fd; nullptr: no memory */
+/* Begins to connect to an address or a name, and waits for nothing. nullptr: e says why. */
 struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e);
 int conn_replace_socket(struct conn *c, int fd, struct err *e) _must_check_; /* before TLS; takes fd */
 void conn_free(struct conn *c);
@@ -56,7 +57,7 @@ void conn_fail(struct conn *c, const struct err *e); /* ends it and reports why 
 int conn_prolong(struct conn *c, uint64_t ns, struct err *e) _must_check_; /* it ends so long from now */
 /* Connects to a member at that address, whichever it is; req is answered. */
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port);
-void conn_has_met(struct conn *c, const struct err *e); /* tells who waits for it; e: NULL when it is c->peer */
+void conn_has_met(struct conn *c, const struct err *e); /* tells who waits for it; e: nullptr when it is c->peer */
 int conn_flush(struct conn *c, struct err *e) _must_check_;
 bool conn_alive(const struct node *n, const struct conn *c);
 int conn_begin_client(struct conn *c, uint8_t kind, uint64_t id, struct err *e) _must_check_;

@@ -67,7 +67,7 @@ static int begin_carried(struct conn *c, const struct buf *request, struct err *
 	c->join->ticket = (uint64_t)r;
 	r = conn_replace_socket(c, answer.fd, e);
 	if (r == 0)
-		r = link_new_joining(&c->link, c->fd, c->join->member, c->id, NULL, e);
+		r = link_new_joining(&c->link, c->fd, c->join->member, c->id, nullptr, e);
 	if (r < 0)
 		return (int)r;
 	c->fd = -1;
@@ -164,8 +164,8 @@ static int on_request(struct conn *c, const struct wire_join_request *m, struct 
 			       "the cluster has a node named %s already; join with another name, by --name", name);
 		return refuse_join(c, REASON_BUSY, text, e);
 	}
-	if (key_monitor_ask(n, NODE_FRAME(n, keys_grant, &(struct wire_keys_grant){c->join->ticket}), -1, NULL, &why) <
-	    0)
+	if (key_monitor_ask(n, NODE_FRAME(n, keys_grant, &(struct wire_keys_grant){c->join->ticket}), -1, nullptr,
+			    &why) < 0)
 		return refuse_join(c, why.reason, why.text, e);
 	if (fault_point(FAULT_JOIN_GRANT_SEND) < 0)
 		return err_reason(e, REASON_FAULT, -EIO, "fault point join-grant-send");
@@ -190,7 +190,7 @@ static int on_key(struct conn *c, const struct wire_join_key *m, struct err *e)
 
 static void joiner_free(struct join *j)
 {
-	j->node->joining = NULL;
+	j->node->joining = nullptr;
 	loop_remove(j->timer);
 	json_decref(j->nodes);
 	explicit_bzero(j->token.secret, sizeof(j->token.secret));
@@ -204,7 +204,7 @@ static void joiner_end(struct join *j, const struct err *e)
 	joiner_free(j);
 	if (!req)
 		return;
-	req->gone = NULL;
+	req->gone = nullptr;
 	req_refuse_err(req, e);
 }
 
@@ -281,7 +281,7 @@ void join_conn_failed(struct conn *c, const struct err *e)
 		free(j);
 		return;
 	}
-	j->conn = NULL;
+	j->conn = nullptr;
 	if (j->nodes) /* it has served */
 		return;
 	while (!secret && ++j->address < j->token.n_addresses)
@@ -311,7 +311,7 @@ void join_conn_freed(struct conn *c)
 	if (j->member)
 		free(j);
 	else
-		j->conn = NULL;
+		j->conn = nullptr;
 }
 
 /* Makes this node a member with what was granted. */
@@ -330,7 +330,7 @@ static int become_member(struct join *j, const struct wire_join_grant *m, struct
 	if (r == 0 && fault_point(FAULT_JOIN_GRANTED) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point join-granted");
 	if (r == 0)
-		r = (int)key_monitor_ask(n, NODE_FRAME(n, keys_join, &join), -1, NULL, e);
+		r = (int)key_monitor_ask(n, NODE_FRAME(n, keys_join, &join), -1, nullptr, e);
 	if (r < 0)
 		return r;
 	(void)snprintf(n->name, sizeof(n->name), "%s", j->name);
@@ -349,7 +349,7 @@ static void joiner_tell(struct join *j)
 
 	reach_warn(n, warnings);
 	if (req) {
-		req->gone = NULL;
+		req->gone = nullptr;
 		req_reply(req, json_pack("{s:s, s:s, s:i, s:s, s:O, s:O}", "name", n->name, "address", n->address,
 					 "port", n->port, "fingerprint", keys_fingerprint(n->keys), "nodes", j->nodes,
 					 "warnings", warnings));
@@ -367,7 +367,7 @@ static void joiner_look(void *arg)
 	bool settled = true;
 	struct peer *p;
 
-	j->timer = NULL;
+	j->timer = nullptr;
 	for (p = n->peers; p; p = p->next) {
 		if (peer_connected(p) && p->reach.asked_ns < j->since_ns)
 			reach_ask(p);
@@ -387,7 +387,7 @@ static void joiner_greet(void *arg)
 	struct join *j = arg;
 	struct node *n = j->node;
 
-	j->timer = j->conn ? loop_add_timer(n->loop, clock_mono_ns() + NSEC_PER_MSEC, joiner_greet, j) : NULL;
+	j->timer = j->conn ? loop_add_timer(n->loop, clock_mono_ns() + NSEC_PER_MSEC, joiner_greet, j) : nullptr;
 	if (j->timer)
 		return;
 	if (j->conn)
@@ -409,7 +409,7 @@ static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err 
 	struct err why = {0};
 	bool tells_key;
 
-	j->conn = NULL;
+	j->conn = nullptr;
 	if (become_member(j, m, &why) < 0) {
 		joiner_end(j, &why);
 		return err_set(e, -EPIPE, "done");
@@ -422,12 +422,12 @@ static int on_grant(struct conn *c, const struct wire_join_grant *m, struct err 
 		wire_str_copy(name, sizeof(name), one.name);
 		wire_str_copy(address, sizeof(address), one.address);
 		(void)json_array_append_new(j->nodes, json_string(name));
-		policy_entry(n, &one, NULL);
+		policy_entry(n, &one, nullptr);
 		if (json_array_size(j->nodes) <= LOOK_MAX)
 			(void)peer_get(n, name, address, one.port);
 	}
 	state_save_peers(n);
-	j->timer = tells_key ? loop_add_timer(n->loop, clock_mono_ns(), joiner_greet, j) : NULL;
+	j->timer = tells_key ? loop_add_timer(n->loop, clock_mono_ns(), joiner_greet, j) : nullptr;
 	if (!j->timer) {
 		joiner_greet(j);
 		return err_set(e, -EPIPE, "done"); /* the connection has served */
@@ -473,8 +473,8 @@ int join_frame(struct conn *c, const struct wire_header *h, const uint8_t *body,
 
 static void joiner_gone(struct request *req, void *arg)
 {
-	((struct join *)arg)->req = NULL; /* it joins all the same; Nodes tells */
-	req_reply(req, NULL);
+	((struct join *)arg)->req = nullptr; /* it joins all the same; Nodes tells */
+	req_reply(req, nullptr);
 }
 
 /* A join that fails later has used up the token. */
@@ -525,6 +525,6 @@ void join_free(struct node *n)
 	if (!n->joining)
 		return;
 	if (n->joining->conn)
-		n->joining->conn->join = NULL;
+		n->joining->conn->join = nullptr;
 	joiner_free(n->joining);
 }

@@ -46,7 +46,7 @@ static struct member *find_member(const struct members *l, const uint8_t key[sta
 	for (unsigned i = 0; l && i < l->n; i++)
 		if (!memcmp(l->m[i].key, key, KEYS_PUBLIC_SIZE))
 			return (struct member *)&l->m[i];
-	return NULL;
+	return nullptr;
 }
 
 /* ---- signatures ---------------------------------------------------------------------------------------------- */
@@ -106,7 +106,7 @@ static bool is_vouched(const struct node *n, const struct member *m, bool strict
 /* Does it count? What only a removed node has vouched for does not. */
 static bool member_counts(const struct members *l, const struct member *m)
 {
-	const struct member *by = m->is_signed ? find_member(l, m->by) : NULL;
+	const struct member *by = m->is_signed ? find_member(l, m->by) : nullptr;
 
 	return !l->strict ? m->state <= MEMBER_IN : m->state == MEMBER_IN && !(by && by->state == MEMBER_REMOVED);
 }
@@ -123,7 +123,7 @@ static struct member *free_slot(struct members *l)
 	for (i = 0; i < l->n; i++)
 		if (l->m[i].state == MEMBER_LEFT && (oldest == MEMBERS_MAX || l->m[i].time_ns < l->m[oldest].time_ns))
 			oldest = i;
-	return oldest < MEMBERS_MAX ? &l->m[oldest] : NULL;
+	return oldest < MEMBERS_MAX ? &l->m[oldest] : nullptr;
 }
 
 static struct member *put_member(struct members *l, const struct member *m)
@@ -133,7 +133,7 @@ static struct member *put_member(struct members *l, const struct member *m)
 	to = to ? to : free_slot(l);
 	if (!to) {
 		log_some(LOG_WARN_, "the list of members is full");
-		return NULL;
+		return nullptr;
 	}
 	*to = *m;
 	l->strict |= m->state == MEMBER_REMOVED;
@@ -278,7 +278,7 @@ static void give_up(struct node *n, struct tracked *t, void *arg)
 
 void members_check_process(struct tracked *t)
 {
-	give_up(t->node, t, NULL);
+	give_up(t->node, t, nullptr);
 }
 
 void members_check_helper(struct helper *h)
@@ -287,7 +287,7 @@ void members_check_helper(struct helper *h)
 	struct node *n = h->node;
 
 	if (h->kind == HELPER_SHEPHERD && members_removed(n, h->host))
-		tracked_each(n, give_up, NULL);
+		tracked_each(n, give_up, nullptr);
 	if (h->kind != HELPER_AGENT || !members_removed(n, h->home))
 		return;
 	/* The launcher ends only what it has started itself, and a stuck agent obeys no order. */
@@ -304,7 +304,7 @@ static void cut_off_node(struct node *n, const char *name)
 
 	log_warn("node %s was removed from the cluster", name);
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", name);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 	if (p) {
 		struct err e = {0};
 
@@ -315,7 +315,7 @@ static void cut_off_node(struct node *n, const char *name)
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && !strcmp(h->home, name))
 			members_check_helper(h);
-	tracked_each(n, give_up, NULL);
+	tracked_each(n, give_up, nullptr);
 	exec_end_node(n, name);
 	state_save_peers(n);
 }
@@ -389,7 +389,7 @@ void members_greet(struct peer *p)
 {
 	const struct wire_peer_members_hash m = {.hash = hash_list(p->node->members)};
 
-	(void)!peer_send(p, NODE_FRAME(p->node, peer_members_hash, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_members_hash, &m), nullptr);
 }
 
 void members_hash(struct peer *p, uint64_t theirs)
@@ -398,7 +398,7 @@ void members_hash(struct peer *p, uint64_t theirs)
 
 	p->members_hash = theirs;
 	if (theirs != hash_list(p->node->members))
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_ask, &m), NULL);
+		(void)!peer_send(p, NODE_FRAME(p->node, peer_members_ask, &m), nullptr);
 }
 
 bool members_agrees(const struct peer *p)
@@ -424,7 +424,7 @@ void members_asked(struct peer *p)
 					    .signature = {one->signature, signature}};
 	}
 	if (w)
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_members, &m), NULL);
+		(void)!peer_send(p, NODE_FRAME(p->node, peer_members, &m), nullptr);
 	free(w);
 }
 
@@ -560,7 +560,7 @@ static void save_members(struct node *n)
 {
 	char path[300], key[2 * KEYS_PUBLIC_SIZE + 1], by[sizeof(key)], signature[2 * KEYS_SIGNATURE_SIZE + 1];
 	json_t *list = json_array(), *doc, *o;
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	int r;
 
 	for (unsigned i = 0; i < n->members->n; i++) {
@@ -577,7 +577,7 @@ static void save_members(struct node *n)
 		(void)json_array_append_new(list, o);
 	}
 	doc = json_pack("{s:o}", "members", list);
-	text = doc ? json_dumps(doc, JSON_INDENT(1)) : NULL;
+	text = doc ? json_dumps(doc, JSON_INDENT(1)) : nullptr;
 	json_decref(doc);
 	path_of(n, path, sizeof(path));
 	r = text ? file_write_atomic(path, text, strlen(text), 0600) : -ENOMEM;
@@ -588,7 +588,7 @@ static void save_members(struct node *n)
 
 int members_load(struct node *n, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct member m;
 	char path[300];
 	json_t *doc, *o;
@@ -598,7 +598,7 @@ int members_load(struct node *n, struct err *e)
 	if (!n->members)
 		return err_set(e, -ENOMEM, "out of memory");
 	path_of(n, path, sizeof(path));
-	doc = file_read_all(path, FILE_MAX, &text, NULL) < 0 ? NULL : json_loads(text, 0, NULL);
+	doc = file_read_all(path, FILE_MAX, &text, nullptr) < 0 ? nullptr : json_loads(text, 0, nullptr);
 	if (text && !doc)
 		log_error("%s is damaged; until another member tells who belongs to the cluster, any certificate does",
 			  path);
@@ -640,7 +640,7 @@ void members_second(struct node *n)
 		return;
 	if (l->dirty)
 		save_members(n);
-	for (p = l->news ? n->peers : NULL; p; p = p->next)
+	for (p = l->news ? n->peers : nullptr; p; p = p->next)
 		if (peer_connected(p))
 			members_greet(p);
 	l->news = false;

@@ -42,7 +42,7 @@ static const struct action {
     {"hold", 0, 0, 0},
 };
 
-/* NULL: no such word. */
+/* nullptr: no such word. */
 static const struct action *node_action(const char *word)
 {
 	size_t i;
@@ -50,7 +50,7 @@ static const struct action *node_action(const char *word)
 	for (i = 0; i < ARRAY_SIZE(node_actions); i++)
 		if (!strcmp(word, node_actions[i].word))
 			return &node_actions[i];
-	return NULL;
+	return nullptr;
 }
 
 /* Changes this node's own settings; they are on disk when it returns 0. from: the node of who wants it. */
@@ -150,7 +150,7 @@ void nodeset_order(struct node *n, struct peer *p, const struct wire_peer_node_s
 	r.stay = a.stay;
 	r.blocked = a.blocked;
 	r.expelling = a.expelling;
-	(void)!peer_send(p, NODE_FRAME(n, peer_node_set_result, &r), NULL);
+	(void)!peer_send(p, NODE_FRAME(n, peer_node_set_result, &r), nullptr);
 }
 
 static void node_set_there(struct request *req, const char *node, const char *action)
@@ -167,7 +167,7 @@ static void node_set_there(struct request *req, const char *node, const char *ac
 void method_node_set(struct request *req)
 {
 	struct node *n = req->data;
-	const char *node = n->name, *word = NULL;
+	const char *node = n->name, *word = nullptr;
 	const struct action *action;
 	struct err e = {0};
 	struct answer a;

@@ -35,13 +35,13 @@ static struct request *take_request(struct peer_ask *a)
 	*p = a->next;
 	loop_remove(a->deadline);
 	free(a);
-	req->gone = NULL;
+	req->gone = nullptr;
 	return req;
 }
 
 static void client_gone(struct request *req, void *arg)
 {
-	req_reply(take_request(arg), NULL);
+	req_reply(take_request(arg), nullptr);
 }
 
 static void too_late(void *arg)
@@ -50,7 +50,7 @@ static void too_late(void *arg)
 	const char *late = a->late;
 	char peer[NODE_NAME_MAX + 1];
 
-	a->deadline = NULL;
+	a->deadline = nullptr;
 	memcpy(peer, a->peer, sizeof(peer));
 	req_refuse(take_request(a), REASON_TIMEOUT, "%s %s", peer, late);
 }
@@ -72,7 +72,7 @@ void peer_calls_send(struct request *req, struct peer *p, const struct buf *fram
 {
 	struct node *n = req->data;
 	struct peer_ask *a = calloc(1, sizeof(*a));
-	struct loop_watch *deadline = a ? loop_add_timer(n->loop, clock_mono_ns() + ns, too_late, a) : NULL;
+	struct loop_watch *deadline = a ? loop_add_timer(n->loop, clock_mono_ns() + ns, too_late, a) : nullptr;
 	struct err e = {0};
 
 	if (!deadline || peer_send(p, frame, &e) < 0) {
@@ -96,7 +96,7 @@ struct request *peer_calls_answered(struct node *n, const struct peer *p, uint64
 
 	for (a = n->asks; a && (a->id != id || strcmp(a->peer, p->name) != 0); a = a->next)
 		;
-	return a ? take_request(a) : NULL;
+	return a ? take_request(a) : nullptr;
 }
 
 void peer_calls_peer_lost(struct node *n, const struct peer *p, const struct err *e)

@@ -94,7 +94,7 @@ void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
 	move_requests_peer_lost(n, p);
 	offers_peer_lost(n, p);
 	peer_calls_peer_lost(n, p, &told);
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 static int append_frame(struct buf *out, const struct buf *frame, struct err *e)
@@ -120,11 +120,11 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
 	struct peer *p = peer_find(n, name);
 
 	if (!config_name_ok(name) || !strcmp(name, n->name))
-		return NULL;
+		return nullptr;
 	if (!p && n->n_peers < PEERS_MAX) {
 		p = calloc(1, sizeof(*p));
 		if (!p)
-			return NULL;
+			return nullptr;
 		*p = (struct peer){.next = n->peers, .node = n};
 		(void)snprintf(p->name, sizeof(p->name), "%s", name);
 		buf_init(&p->waiting, WAITING_MAX);
@@ -180,7 +180,7 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 {
 	struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out
 			 : p->in && p->in->state == CONN_OPEN ? p->in
-							      : NULL;
+							      : nullptr;
 	struct err unused;
 
 	e = e ? e : &unused;
@@ -190,7 +190,7 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 		/* A broken connection is found by its event, so that nothing is reported from within here. */
 		if (append_frame(link_out(c->link), frame, e) < 0)
 			return e->code;
-		(void)!conn_flush(c, NULL);
+		(void)!conn_flush(c, nullptr);
 		return 0;
 	}
 	if (!p->out && clock_mono_ns() < p->not_before_ns)
@@ -220,7 +220,7 @@ void peer_ping(struct peer *p)
 	p->not_before_ns = 0;
 	p->ping_ns = clock_mono_ns();
 	p->ping_id = m.id;
-	(void)!peer_send(p, NODE_FRAME(p->node, peer_ping, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_ping, &m), nullptr);
 }
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
@@ -311,8 +311,8 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 		return e->code;
 	buf_release(&p->waiting);
 	if (!c->came)
-		reach_found(p, NULL);
-	conn_has_met(c, NULL);
+		reach_found(p, nullptr);
+	conn_has_met(c, nullptr);
 	members_greet(p);
 	policy_entry(n, &self, p->name);
 	return 0;
@@ -338,7 +338,7 @@ static void on_gossip(struct peer *p, const struct wire_peer_gossip *m)
 	for (i = 0; i < k; i++)
 		policy_to_wire(window[i], &entries[i]);
 	answer.entries = (struct wire_list){.items = entries, .count = k};
-	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &answer), NULL);
+	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &answer), nullptr);
 	free(entries);
 }
 
@@ -353,7 +353,7 @@ static void on_ping(struct peer *p, const struct wire_peer_ping *m)
 {
 	struct wire_peer_pong a = {.id = m->id, .time_ns = clock_real_ns()};
 
-	(void)!peer_send(p, NODE_FRAME(p->node, peer_pong, &a), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_pong, &a), nullptr);
 }
 
 static void on_pong(struct peer *p, const struct wire_peer_pong *m)
@@ -376,7 +376,7 @@ void peer_has_left(struct peer *p)
 	p->left = true;
 	exec_close(p->node);
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
-	(void)policy_event(p->node, &ev, NULL);
+	(void)policy_event(p->node, &ev, nullptr);
 }
 
 /* The connection is closed by the one that leaves. */
@@ -469,7 +469,7 @@ static void drop_silent(struct node *n, const char *name)
  * only, which may take minutes, and what was wrong may be mended. */
 static struct peer *to_try(const struct node *n, uint64_t now)
 {
-	struct peer *p, *best = NULL;
+	struct peer *p, *best = nullptr;
 
 	for (p = n->peers; p; p = p->next)
 		if (p->trouble != PEER_FINE && !p->left && p->port && !p->out && !p->in && now >= p->not_before_ns &&
@@ -535,7 +535,7 @@ static struct conn *from_lost_address(const struct node *n)
 		if (c->peer && c->state == CONN_OPEN && address_bound(link_fd(c->link), own) == 0 &&
 		    address_kind(own) != ADDRESS_OWN)
 			return c;
-	return NULL;
+	return nullptr;
 }
 
 void peers_new_address(struct node *n)

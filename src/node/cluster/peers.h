@@ -22,7 +22,7 @@ struct peer {
 	struct node *node;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
 	uint16_t port;
-	struct conn *out, *in; /* NULL: none; `out` is the one that we opened */
+	struct conn *out, *in; /* nullptr: none; `out` is the one that we opened */
 	enum peer_trouble trouble;
 	char sentence[ERR_TEXT_MAX];
 	int error; /* -errno of that */
@@ -48,8 +48,8 @@ void peers_close(struct node *n);
 void peers_step(struct node *n); /* once a second: pings, dead connections, forgotten nodes */
 void peers_new_address(struct node *n); /* connections from the old one are closed and made anew */
 struct peer *peer_find(const struct node *n, const char *name);
-struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port); /* NULL: no memory */
-/* Sends one frame (NULL: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
+struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port); /* nullptr: no memory */
+/* Sends one frame (nullptr: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
  * messages with it and is reported, later and from the loop, to moves_peer_lost() and offers_peer_lost(). -errno with e
  * when it is hopeless at once. */
 int peer_send(struct peer *p, const struct buf *frame, struct err *e) _must_check_;

@@ -31,7 +31,7 @@ struct question {
 
 static const struct known {
 	const char *word;
-	json_t *(*answer)(struct node *n, const json_t *params, struct err *e); /* NULL: e says why */
+	json_t *(*answer)(struct node *n, const json_t *params, struct err *e); /* nullptr: e says why */
 } known[] = {{"processes", overview_told}, {"admits", processors_admits}};
 
 void question_forget(struct question *q)
@@ -62,9 +62,9 @@ static void on_timeout(void *arg)
 	struct question *q = arg;
 	struct err e = {0};
 
-	q->deadline = NULL;
+	q->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s has not answered in time", q->peer);
-	end_question(q, NULL, &e);
+	end_question(q, nullptr, &e);
 }
 
 /* The node, if it can be asked. */
@@ -84,7 +84,7 @@ static struct peer *peer_to_ask(struct node *n, const char *name, struct err *e)
 	} else {
 		return p;
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct question *question_ask(struct node *n, const char *name, const char *word, const json_t *params, uint64_t ns,
@@ -93,13 +93,13 @@ struct question *question_ask(struct node *n, const char *name, const char *word
 	_cleanup_free_ char *text = json_dumps(params, JSON_COMPACT);
 	struct wire_peer_ask m = {.id = random_id(), .question = wire_str(word)};
 	struct peer *p = peer_to_ask(n, name, e);
-	struct question *q = p && text ? calloc(1, sizeof(*q)) : NULL;
+	struct question *q = p && text ? calloc(1, sizeof(*q)) : nullptr;
 
 	if (!p)
-		return NULL;
+		return nullptr;
 	if (!q) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	m.params = (struct wire_bytes){(const uint8_t *)text, strlen(text)};
 	*q = (struct question){.next = n->questions, .node = n, .id = m.id, .fn = fn, .arg = arg};
@@ -111,14 +111,15 @@ struct question *question_ask(struct node *n, const char *name, const char *word
 	if (!q->deadline)
 		(void)err_set(e, -ENOMEM, "out of memory");
 	question_forget(q);
-	return NULL;
+	return nullptr;
 }
 
 void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w)
 {
-	json_t *params = json_loadb((const char *)w->params.data, w->params.len, JSON_REJECT_DUPLICATES, NULL), *answer;
+	json_t *params = json_loadb((const char *)w->params.data, w->params.len, JSON_REJECT_DUPLICATES, nullptr),
+	       *answer;
 	struct wire_peer_answer m = {.id = w->id};
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct err e = {0};
 	char word[33];
 	size_t i;
@@ -126,8 +127,8 @@ void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w
 	wire_str_copy(word, sizeof(word), w->question);
 	for (i = 0; i < ARRAY_SIZE(known) && strcmp(known[i].word, word) != 0; i++)
 		;
-	answer = i < ARRAY_SIZE(known) && json_is_object(params) ? known[i].answer(n, params, &e) : NULL;
-	text = answer ? json_dumps(answer, JSON_COMPACT) : NULL;
+	answer = i < ARRAY_SIZE(known) && json_is_object(params) ? known[i].answer(n, params, &e) : nullptr;
+	text = answer ? json_dumps(answer, JSON_COMPACT) : nullptr;
 	json_decref(answer);
 	json_decref(params);
 	if (i == ARRAY_SIZE(known))
@@ -140,7 +141,7 @@ void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w
 	m.sentence = wire_str(e.text);
 	if (!e.code)
 		m.answer = (struct wire_bytes){(const uint8_t *)text, strlen(text)};
-	(void)!peer_send(p, NODE_FRAME(n, peer_answer, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(n, peer_answer, &m), nullptr);
 }
 
 void question_answered(struct node *n, const struct peer *p, const struct wire_peer_answer *w)
@@ -153,7 +154,7 @@ void question_answered(struct node *n, const struct peer *p, const struct wire_p
 		;
 	if (!q)
 		return; /* it came too late */
-	answer = w->error ? NULL : json_loadb((const char *)w->answer.data, w->answer.len, 0, NULL);
+	answer = w->error ? nullptr : json_loadb((const char *)w->answer.data, w->answer.len, 0, nullptr);
 	if (w->error) {
 		(void)err_reason(&e, reason_exists(w->reason) ? w->reason : REASON_INTERNAL, wire_errno(w->error), "%s",
 				 p->name);
@@ -161,7 +162,7 @@ void question_answered(struct node *n, const struct peer *p, const struct wire_p
 	} else if (!json_is_object(answer)) {
 		(void)err_reason(&e, REASON_PROTOCOL, -EPROTO, "%s has sent an answer that cannot be read", p->name);
 	}
-	end_question(q, e.code ? NULL : answer, &e);
+	end_question(q, e.code ? nullptr : answer, &e);
 	json_decref(answer);
 }
 
@@ -173,7 +174,7 @@ void questions_peer_lost(struct node *n, const struct peer *p, const struct err 
 		struct question *next = q->next;
 
 		if (!strcmp(q->peer, p->name)) {
-			end_question(q, NULL, e);
+			end_question(q, nullptr, e);
 			next = n->questions; /* who was told may have forgotten others */
 		}
 		q = next;

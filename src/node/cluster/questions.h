@@ -12,14 +12,14 @@ struct node;
 struct peer;
 struct question;
 
-/* answer: borrowed, NULL when e->code is set */
+/* answer: borrowed, nullptr when e->code is set */
 typedef void (*answer_fn)(struct node *n, void *arg, json_t *answer, const struct err *e);
 
-/* fn is called exactly once, later: with the answer, or when there is none within ns. NULL with e when the node cannot
- * be asked; fn is then not called. */
+/* fn is called exactly once, later: with the answer, or when there is none within ns. nullptr with e when the node
+ * cannot be asked; fn is then not called. */
 struct question *question_ask(struct node *n, const char *name, const char *word, const json_t *params, uint64_t ns,
 			      answer_fn fn, void *arg, struct err *e);
-void question_forget(struct question *q); /* fn will not be called; NULL is legal */
+void question_forget(struct question *q); /* fn will not be called; nullptr is legal */
 void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w);
 void question_answered(struct node *n, const struct peer *p, const struct wire_peer_answer *w);
 void questions_peer_lost(struct node *n, const struct peer *p, const struct err *e);

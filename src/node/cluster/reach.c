@@ -40,7 +40,7 @@ void reach_ask(struct peer *p)
 
 	reach_probe(p);
 	p->reach.asked_ns = clock_mono_ns();
-	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach_ask, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach_ask, &m), nullptr);
 }
 
 /* Each attempt is told, so that the other node knows what it is for this one. */
@@ -64,7 +64,7 @@ void reach_found(struct peer *p, const struct err *e)
 			 p->port, e->text);
 	else if (cut && !e)
 		log_info("node %s can be reached again", p->name);
-	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach, &m), NULL);
+	(void)!peer_send(p, NODE_FRAME(p->node, peer_reach, &m), nullptr);
 }
 
 void reach_told(struct peer *p, const struct wire_peer_reach *m)
@@ -78,14 +78,14 @@ void reach_anew(struct peer *p)
 {
 	if (p->reach.probe)
 		conn_free(p->reach.probe);
-	p->reach = (struct reach){.probe = NULL};
+	p->reach = (struct reach){.probe = nullptr};
 }
 
 /* One in a second: what matters is that each node is asked for some time. */
 void reach_second(struct node *n)
 {
 	uint64_t now = clock_mono_ns(), pause;
-	struct peer *p, *next = NULL;
+	struct peer *p, *next = nullptr;
 	const struct reach *r;
 
 	for (p = n->peers; p; p = p->next) {
@@ -144,7 +144,7 @@ int reach_refuse(struct peer *p, struct err *e)
 
 void reach_own_text(const struct node *n, char *buf, size_t cap)
 {
-	const struct peer *p, *one = NULL;
+	const struct peer *p, *one = nullptr;
 	unsigned refused = 0;
 
 	*buf = '\0';
@@ -233,7 +233,7 @@ static void word_silence(const struct node *n, const struct tracked *t, const st
 
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap)
 {
-	const struct peer *p = t->host[0] ? peer_find(n, t->host) : NULL;
+	const struct peer *p = t->host[0] ? peer_find(n, t->host) : nullptr;
 	uint64_t heard;
 
 	*buf = '\0';
@@ -255,7 +255,7 @@ void reach_json(const struct node *n, const struct peer *p, json_t *to)
 	const struct peer *q;
 	bool known = p ? p->reach.looked_ns : false;
 
-	for (q = p ? NULL : n->peers; q; q = q->next)
+	for (q = p ? nullptr : n->peers; q; q = q->next)
 		known |= q->reach.told_ns && peer_connected(q);
 	if (p)
 		reach_text(p, text, sizeof(text));

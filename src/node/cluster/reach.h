@@ -20,7 +20,7 @@ struct tracked;
 struct wire_peer_reach;
 
 struct reach {
-	struct conn *probe; /* a connection that is only opened; NULL: none */
+	struct conn *probe; /* a connection that is only opened; nullptr: none */
 	uint64_t looked_ns, told_ns; /* when this node has tried, and the other one has said; 0: never */
 	uint64_t asked_ns; /* when the other one was asked */
 	unsigned failed; /* attempts in a row */
@@ -31,7 +31,7 @@ struct reach {
 
 void reach_probe(struct peer *p); /* tries now; also when PEER_REACH_ASK asks for it */
 void reach_ask(struct peer *p); /* the same in both directions, when the other node knows the question */
-void reach_found(struct peer *p, const struct err *e); /* e: NULL when a connection was opened to it */
+void reach_found(struct peer *p, const struct err *e); /* e: nullptr when a connection was opened to it */
 void reach_told(struct peer *p, const struct wire_peer_reach *m); /* PEER_REACH */
 void reach_anew(struct peer *p); /* nothing is known any more */
 void reach_second(struct node *n);
@@ -53,7 +53,7 @@ enum reach_host { HOST_ANSWERS, HOST_NO_DAEMON, HOST_SILENT }; /* SILENT: what i
 /* Of a process that is away; buf: for all but the first, the sentence by which ps, why and migrate say it. */
 enum reach_host reach_host(const struct node *n, const struct tracked *t, char *buf, size_t cap);
 time_t reach_kept_until(const struct node *n, const struct tracked *t); /* with HOST_SILENT: when it will be lost */
-/* Adds "reachable", when it is known, and "why" to the description of a node that is up; p: NULL for this one. */
+/* Adds "reachable", when it is known, and "why" to the description of a node that is up; p: nullptr for this one. */
 void reach_json(const struct node *n, const struct peer *p, json_t *to);
 /* Both of all nodes, for who joins. */
 void reach_warn(const struct node *n, json_t *warnings);

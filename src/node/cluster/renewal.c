@@ -15,7 +15,7 @@
 #define LOOK_NS (50 * NSEC_PER_MSEC)
 
 struct renewal {
-	struct request *req; /* NULL: nobody waits */
+	struct request *req; /* nullptr: nobody waits */
 	struct loop_watch *timer;
 	uint64_t until_ns;
 	uint8_t key[KEYS_PUBLIC_SIZE];
@@ -40,7 +40,7 @@ static bool all_have_heard(const struct node *n)
  * tell it. */
 static int find_unaware(const struct node *n, json_t *warnings, struct err *e)
 {
-	json_t *names = members_strict(n) ? members_names(n) : NULL, *one;
+	json_t *names = members_strict(n) ? members_names(n) : nullptr, *one;
 	char text[ERR_TEXT_MAX];
 	bool is_heard = false;
 	size_t i;
@@ -94,7 +94,7 @@ static void connect_anew(struct node *n)
 static int replace_key(struct node *n, json_t *warnings, struct err *e)
 {
 	if (find_unaware(n, warnings, e) < 0 ||
-	    key_monitor_ask(n, NODE_FRAME(n, keys_renew, &(struct wire_keys_renew){0}), -1, NULL, e) < 0) {
+	    key_monitor_ask(n, NODE_FRAME(n, keys_renew, &(struct wire_keys_renew){0}), -1, nullptr, e) < 0) {
 		members_note(n, n->name, n->renewal->key, MEMBER_LEFT);
 		return e->code;
 	}
@@ -132,15 +132,15 @@ static void look(void *arg)
 	struct renewal *r = n->renewal;
 	uint64_t now = clock_mono_ns();
 
-	r->timer = now < r->until_ns && !all_have_heard(n) ? loop_add_timer(n->loop, now + LOOK_NS, look, n) : NULL;
+	r->timer = now < r->until_ns && !all_have_heard(n) ? loop_add_timer(n->loop, now + LOOK_NS, look, n) : nullptr;
 	if (!r->timer)
 		finish(n);
 }
 
 static void asker_gone(struct request *req, void *arg)
 {
-	((struct renewal *)arg)->req = NULL; /* it goes on */
-	req_reply(req, NULL);
+	((struct renewal *)arg)->req = nullptr; /* it goes on */
+	req_reply(req, nullptr);
 }
 
 void renewal_start(struct node *n, struct request *req)

@@ -30,7 +30,7 @@ int config_parse_milli(const char *text, uint32_t *ret)
 	return 0;
 }
 
-/* Reads "12" or "1.5" and the blanks behind it; NULL: there is no number. "1.500" may be meant as 1500. */
+/* Reads "12" or "1.5" and the blanks behind it; nullptr: there is no number. "1.500" may be meant as 1500. */
 static const char *read_number(const char *text, long double *ret)
 {
 	size_t whole = strspn(text, "0123456789"),
@@ -39,9 +39,9 @@ static const char *read_number(const char *text, long double *ret)
 	size_t n = whole + (part ? part + 1 : 0);
 
 	if (!whole || part > 2 || n >= sizeof(digits))
-		return NULL;
+		return nullptr;
 	(void)snprintf(digits, sizeof(digits), "%.*s", (int)n, text);
-	*ret = strtold(digits, NULL);
+	*ret = strtold(digits, nullptr);
 	return text + n + strspn(text + n, " \t");
 }
 
@@ -121,11 +121,11 @@ int config_parse_listen(struct node_config *c, const char *text)
 		end = strchr(text, ']');
 		if (!end || (end[1] && end[1] != ':'))
 			return -EINVAL;
-		colon = end[1] ? end + 1 : NULL;
+		colon = end[1] ? end + 1 : nullptr;
 		n = (size_t)(end - ++text);
 	} else {
 		if (colon && strchr(text, ':') != colon) /* a bare IPv6 address */
-			colon = NULL;
+			colon = nullptr;
 		n = colon ? (size_t)(colon - text) : strlen(text);
 	}
 	if (n >= sizeof(c->listen))
@@ -211,22 +211,22 @@ static int set_option(struct node_config *c, int opt, const char *arg)
 
 enum config_result config_parse(struct node_config *c, int argc, char **argv, struct err *e)
 {
-	static const struct option options[] = {{"state", required_argument, NULL, 's'},
-						{"run", required_argument, NULL, 'r'},
-						{"name", required_argument, NULL, 'n'},
-						{"listen", required_argument, NULL, 'l'},
-						{"advertise", required_argument, NULL, 'a'},
-						{"cpus", required_argument, NULL, 'c'},
-						{"memory", required_argument, NULL, 'm'},
-						{"user", required_argument, NULL, 'u'},
-						{"record", required_argument, NULL, 'R'},
-						{"ready-fd", required_argument, NULL, 'f'},
-						{"config", required_argument, NULL, 'C'},
-						{"check-config", no_argument, NULL, 'k'},
-						{"show-config", no_argument, NULL, 'S'},
-						{"version", no_argument, NULL, 'V'},
-						{"help", no_argument, NULL, 'h'},
-						{NULL, 0, NULL, 0}};
+	static const struct option options[] = {{"state", required_argument, nullptr, 's'},
+						{"run", required_argument, nullptr, 'r'},
+						{"name", required_argument, nullptr, 'n'},
+						{"listen", required_argument, nullptr, 'l'},
+						{"advertise", required_argument, nullptr, 'a'},
+						{"cpus", required_argument, nullptr, 'c'},
+						{"memory", required_argument, nullptr, 'm'},
+						{"user", required_argument, nullptr, 'u'},
+						{"record", required_argument, nullptr, 'R'},
+						{"ready-fd", required_argument, nullptr, 'f'},
+						{"config", required_argument, nullptr, 'C'},
+						{"check-config", no_argument, nullptr, 'k'},
+						{"show-config", no_argument, nullptr, 'S'},
+						{"version", no_argument, nullptr, 'V'},
+						{"help", no_argument, nullptr, 'h'},
+						{nullptr, 0, nullptr, 0}};
 	const char *file = getenv("GODWIT_CONFIG");
 	int opt, index = 0;
 
@@ -288,10 +288,10 @@ static void log_mistake(void *arg, const char *file, unsigned line, const char *
 /* Only for --check-config: a running daemon does not wait for the name service. */
 static void warn_of_groups(const struct settings *s)
 {
-	char list[WORDS_MAX], group[WORDS_NAME_MAX], *word, *save = NULL;
+	char list[WORDS_MAX], group[WORDS_NAME_MAX], *word, *save = nullptr;
 
 	memcpy(list, s->guests_users.text, sizeof(list));
-	for (word = strtok_r(list, " ", &save); word; word = strtok_r(NULL, " ", &save))
+	for (word = strtok_r(list, " ", &save); word; word = strtok_r(nullptr, " ", &save))
 		if (words_group(word + (*word == '!'), group) && !getgrnam(group))
 			log_warn("[guests] users: this machine knows no group %s, so %s", group,
 				 *word == '!' ? "it cannot tell whom to exclude, and takes nobody"

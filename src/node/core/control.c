@@ -87,7 +87,7 @@ static struct control_user *user_find(const struct control *c, uid_t uid)
 	return u;
 }
 
-/* One client more. NULL: out of memory. */
+/* One client more. nullptr: out of memory. */
 static struct control_user *user_enter(struct control *c, uid_t uid)
 {
 	struct control_user *u = user_find(c, uid);
@@ -95,7 +95,7 @@ static struct control_user *user_enter(struct control *c, uid_t uid)
 	if (!u) {
 		u = calloc(1, sizeof(*u));
 		if (!u)
-			return NULL;
+			return nullptr;
 		*u = (struct control_user){.next = c->users, .uid = uid, .turn = c->turn};
 		TAILQ_INIT(&u->ready);
 		c->users = u;
@@ -188,7 +188,7 @@ static void client_end(struct control_client *c)
 	free(c);
 	if (!req)
 		return;
-	req->client = NULL;
+	req->client = nullptr;
 	if (req->gone)
 		req->gone(req, req->gone_arg);
 }
@@ -197,7 +197,7 @@ static void client_late(void *arg)
 {
 	struct control_client *c = arg;
 
-	c->deadline = NULL;
+	c->deadline = nullptr;
 	client_end(c);
 }
 
@@ -254,7 +254,7 @@ static void client_flush(struct control_client *c)
 /* Appends one message. A client that does not read is cut when its replies exceed the bound. */
 static void client_send(struct control_client *c, json_t *msg)
 {
-	_cleanup_free_ char *text = msg ? json_dumps(msg, JSON_COMPACT) : NULL;
+	_cleanup_free_ char *text = msg ? json_dumps(msg, JSON_COMPACT) : nullptr;
 
 	json_decref(msg);
 	if (!text || (c->state != CLIENT_LOST && buf_append(&c->out, text, strlen(text) + 1) < 0))
@@ -271,7 +271,7 @@ static void req_finish(struct request *req, json_t *msg)
 	json_decref(req->params);
 	free(req);
 	if (c) {
-		c->busy = NULL;
+		c->busy = nullptr;
 		client_leave_queue(c);
 	}
 	if (!silent) {
@@ -317,7 +317,7 @@ void req_answered(struct request *req)
 	struct control_client *c = req->client;
 
 	req->oneway = true;
-	req_finish(req, NULL);
+	req_finish(req, nullptr);
 	if (c)
 		client_flush(c);
 }
@@ -393,7 +393,7 @@ static json_t *get_parameter(const struct request *req, const char *name)
 {
 	json_t *v = json_object_get(req->params, name);
 
-	return json_is_null(v) ? NULL : v;
+	return json_is_null(v) ? nullptr : v;
 }
 
 int req_string(struct request *req, const char *name, bool needed, size_t max, const char **ret)
@@ -446,7 +446,7 @@ ssize_t control_frame(const char *p, size_t n, json_t **ret)
 
 	if (!end)
 		return 0;
-	msg = json_loadb(p, (size_t)(end - p), JSON_REJECT_DUPLICATES, NULL);
+	msg = json_loadb(p, (size_t)(end - p), JSON_REJECT_DUPLICATES, nullptr);
 	if (!json_is_object(msg) || !json_is_string(json_object_get(msg, "method"))) {
 		json_decref(msg);
 		return -EBADMSG;
@@ -475,7 +475,7 @@ static const char service_interface[] =
 
 static void varlink_description(struct request *req, const char *own)
 {
-	const char *name = NULL;
+	const char *name = nullptr;
 
 	if (req_string(req, "interface", true, 256, &name) < 0)
 		return;
@@ -507,7 +507,7 @@ static void req_dispatch(struct control *c, struct request *req, const char *met
 	else if (m->access == ACCESS_ADMIN && req->uid != 0 && req->uid != c->admin)
 		req_refuse(req, REASON_NOT_PERMITTED, "only root may do this");
 	else if (m->needs_more && !req->more)
-		req_error(req, "org.varlink.service.ExpectedMore", NULL);
+		req_error(req, "org.varlink.service.ExpectedMore", nullptr);
 	else
 		m->fn(req);
 }
@@ -539,7 +539,7 @@ static int client_request(struct control_client *c, json_t *msg)
 /* Begins the request that is there. */
 static void client_serve(struct control_client *c)
 {
-	json_t *msg = NULL;
+	json_t *msg = nullptr;
 	ssize_t n = control_frame((const char *)buf_head(&c->in), c->in.len, &msg);
 
 	if (n > 0) {
@@ -554,19 +554,19 @@ static void client_serve(struct control_client *c)
 /* Whose turn is it? Of the users who wait the one who was served the longest ago, and of his clients the first. */
 static struct control_client *next_client(const struct control *c)
 {
-	const struct control_user *best = NULL;
+	const struct control_user *best = nullptr;
 
 	for (const struct control_user *u = c->users; u; u = u->next)
 		if (!TAILQ_EMPTY(&u->ready) && (!best || u->turn < best->turn))
 			best = u;
-	return best ? TAILQ_FIRST(&best->ready) : NULL;
+	return best ? TAILQ_FIRST(&best->ready) : nullptr;
 }
 
 static void take_part(struct control_client *c)
 {
 	void (*part)(struct request *req, void *gone_arg) = c->busy->part;
 
-	c->busy->part = NULL;
+	c->busy->part = nullptr;
 	part(c->busy, c->busy->gone_arg);
 }
 
@@ -628,7 +628,7 @@ static void client_event(void *arg, int fd, uint32_t events)
 static struct control_client *spare_client(const struct control *c, uid_t uid)
 {
 	uint64_t until = clock_mono_ns() - CONTROL_SILENT_NS;
-	struct control_client *k, *best = NULL;
+	struct control_client *k, *best = nullptr;
 	unsigned most = user_connections(user_find(c, uid));
 
 	for (k = TAILQ_FIRST(&c->reading); k; k = TAILQ_NEXT(k, link)) {
@@ -662,7 +662,7 @@ static bool make_place(struct control *c, uid_t uid)
 static void control_accept(void *arg, int fd, uint32_t events)
 {
 	struct control *c = arg;
-	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	struct control_client *k;
 	pid_t pid;
 	uid_t uid;
@@ -679,7 +679,7 @@ static void control_accept(void *arg, int fd, uint32_t events)
 	    .control = c, .user = user_enter(c, uid), .fd = s, .pid = pid, .silent_ns = clock_mono_ns()};
 	buf_init(&k->in, CONTROL_REQUEST_MAX + 4096);
 	buf_init(&k->out, CONTROL_REPLY_MAX);
-	k->watch = k->user ? loop_add_fd(c->loop, s, EPOLLIN, client_event, k) : NULL;
+	k->watch = k->user ? loop_add_fd(c->loop, s, EPOLLIN, client_event, k) : nullptr;
 	if (!k->watch) {
 		if (k->user)
 			user_leave(c, k->user);
@@ -735,7 +735,7 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 	}
 	c->turns_fd = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
 	c->watch = loop_add_fd(loop, c->fd, EPOLLIN, control_accept, c);
-	c->turns = c->turns_fd < 0 ? NULL : loop_add_fd(loop, c->turns_fd, 0, control_turn, c);
+	c->turns = c->turns_fd < 0 ? nullptr : loop_add_fd(loop, c->turns_fd, 0, control_turn, c);
 	if (!c->watch || !c->turns) {
 		control_free(c);
 		return err_set(e, -ENOMEM, "out of memory");

@@ -31,7 +31,7 @@ struct control_client;
 
 /* One request from its arrival until req_reply(), req_refuse() or one of the other final answers, which free it. */
 struct request {
-	struct control_client *client; /* NULL: gone meanwhile; the answers are then dropped */
+	struct control_client *client; /* nullptr: gone meanwhile; the answers are then dropped */
 	void *data; /* that of control_open() */
 	json_t *params; /* an object, owned */
 	pid_t pid; /* of the client, when it connected */
@@ -53,15 +53,15 @@ struct control_method {
 	bool needs_more;
 };
 
-/* Listens on path (mode 0666). methods ends with a NULL name and stays the caller's. admin: the user who, besides
+/* Listens on path (mode 0666). methods ends with a nullptr name and stays the caller's. admin: the user who, besides
  * root, may use ACCESS_ADMIN. interface: the varlink description. 0 or -errno. */
 int control_open(struct loop *loop, const char *path, const struct control_method *methods, void *data, uid_t admin,
 		 const char *interface, struct control **ret, struct err *e) _must_check_;
-void control_free(struct control *c); /* NULL is legal; requests under way lose their client */
+void control_free(struct control *c); /* nullptr is legal; requests under way lose their client */
 void control_hold(struct control *c, bool held); /* meanwhile new clients wait in the socket's queue */
 unsigned control_clients(const struct control *c);
 
-/* Final answers; each takes over `reply` (NULL: out of memory, or no parameters) and frees req. */
+/* Final answers; each takes over `reply` (nullptr: out of memory, or no parameters) and frees req. */
 void req_reply(struct request *req, json_t *reply);
 void req_refuse(struct request *req, unsigned reason, const char *fmt, ...) _printf_(3, 4);
 /* The same from an error: e->reason, or "internal" without one. */
@@ -69,7 +69,7 @@ void req_refuse_err(struct request *req, const struct err *e);
 void req_invalid(struct request *req, const char *parameter);
 /* A final answer in parts, each in a turn of its own, for one that takes long to make. req_write() sends a piece of its
  * text, and req_go_on() has `part` called in the client's next turn, unless it goes. The last piece ends with a NUL,
- * and req_answered() follows it. p NULL: memory is short, and the connection ends. */
+ * and req_answered() follows it. p nullptr: memory is short, and the connection ends. */
 void req_write(struct request *req, const void *p, size_t n);
 void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg));
 /* For a final answer that another process writes: the client's socket, which stays ours. -EAGAIN: earlier answers are

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Helpers around jansson: see json.h.
- * Promise: no function fails but by returning NULL or leaving its output. Must not: keep references.
+ * Promise: no function fails but by returning nullptr or leaving its output. Must not: keep references.
  */
 #include "json.h"
 
@@ -37,7 +37,7 @@ size_t json_shorten(json_t *list, size_t max)
 {
 	size_t n = json_array_size(list), kept = n, bytes;
 
-	while (kept && (bytes = json_dumpb(list, NULL, 0, JSON_COMPACT)) > max) {
+	while (kept && (bytes = json_dumpb(list, nullptr, 0, JSON_COMPACT)) > max) {
 		size_t fits = (size_t)((double)kept * (double)max / (double)bytes);
 
 		for (fits = fits < kept ? fits : kept - 1; kept > fits; kept--)

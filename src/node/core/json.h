@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <stddef.h>
 
-/* A string value of s: bytes that are no printable UTF-8 become '?'. NULL when out of memory. */
+/* A string value of s: bytes that are no printable UTF-8 become '?'. nullptr when out of memory. */
 json_t *json_text(const char *s);
 
 /* Copies the string member of obj into dst; leaves dst when it is absent, no string or too long. */
@@ -21,7 +21,7 @@ json_int_t json_get_int(const json_t *obj, const char *name, json_int_t otherwis
 /* Takes elements off the end until the text of the list has at most so many bytes. Returns how many. */
 size_t json_shorten(json_t *list, size_t max);
 
-/* {reason, number, kind, sentence}; the sentence of the table when sentence is NULL or empty. */
+/* {reason, number, kind, sentence}; the sentence of the table when sentence is nullptr or empty. */
 json_t *json_refusal(unsigned reason, const char *sentence);
 
 #endif

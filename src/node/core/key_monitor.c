@@ -27,13 +27,13 @@ static int lose(struct node *n, const char *what, struct err *e)
 
 static void on_end(void *arg, int fd, uint32_t events)
 {
-	(void)lose(arg, "has ended", NULL);
+	(void)lose(arg, "has ended", nullptr);
 }
 
 int key_monitor_start(struct node *n, struct err *e)
 {
-	n->keys_fd = helper_program_start((const char *[]){"godwit-keys", n->cfg.state_dir, n->cfg.run_dir, NULL}, -1,
-					  e);
+	n->keys_fd = helper_program_start((const char *[]){"godwit-keys", n->cfg.state_dir, n->cfg.run_dir, nullptr},
+					  -1, e);
 	if (n->keys_fd < 0)
 		return n->keys_fd;
 	n->keys_watch = loop_add_fd(n->loop, n->keys_fd, EPOLLRDHUP, on_end, n);
@@ -88,7 +88,7 @@ static int sign(void *arg, const void *p, size_t len, uint8_t ret[static LINK_SI
 	struct err e = {0};
 	int r = wire_keys_sign_encode(&(struct wire_keys_sign){{p, len}}, &frame);
 
-	if (key_monitor_ask(arg, r < 0 ? NULL : &frame, -1, &answer, &e) < 0) {
+	if (key_monitor_ask(arg, r < 0 ? nullptr : &frame, -1, &answer, &e) < 0) {
 		log_some(LOG_ERROR_, "%s", e.text);
 		return e.code;
 	}
@@ -99,10 +99,10 @@ static int sign(void *arg, const void *p, size_t len, uint8_t ret[static LINK_SI
 /* Without godwit-keys, as for --check-config, nothing can be signed. */
 int key_monitor_load(struct node *n, struct err *e)
 {
-	struct keys *keys = NULL;
+	struct keys *keys = nullptr;
 	int r = n->keys_fd < 0
 		    ? 0
-		    : (int)key_monitor_ask(n, NODE_FRAME(n, keys_load, &(struct wire_keys_load){0}), -1, NULL, e);
+		    : (int)key_monitor_ask(n, NODE_FRAME(n, keys_load, &(struct wire_keys_load){0}), -1, nullptr, e);
 
 	if (r == 0)
 		r = keys_load_public(&keys, n->cfg.state_dir, (struct link_signer){sign, n}, e);
@@ -115,5 +115,5 @@ int key_monitor_load(struct node *n, struct err *e)
 
 int key_monitor_forget(struct node *n, struct err *e)
 {
-	return (int)key_monitor_ask(n, NODE_FRAME(n, keys_forget, &(struct wire_keys_forget){0}), -1, NULL, e);
+	return (int)key_monitor_ask(n, NODE_FRAME(n, keys_forget, &(struct wire_keys_forget){0}), -1, nullptr, e);
 }

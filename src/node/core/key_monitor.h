@@ -17,7 +17,8 @@ struct key_answer {
 int key_monitor_start(struct node *n, struct err *e) _must_check_; /* while the daemon is root */
 void key_monitor_stop(struct node *n);
 
-/* Sends a request from NODE_FRAME(), with fd unless that is -1. Returns the result, or -errno with e. ret may be NULL.
+/* Sends a request from NODE_FRAME(), with fd unless that is -1. Returns the result, or -errno with e. ret may be
+ * nullptr.
  */
 int64_t key_monitor_ask(struct node *n, const struct buf *frame, int fd, struct key_answer *ret,
 			struct err *e) _must_check_;

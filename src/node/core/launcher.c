@@ -30,7 +30,7 @@ struct launch {
 	struct loop_watch *deadline;
 	uint64_t id;
 	bool stays; /* the helper is not ended although nobody waits */
-	launch_fn fn; /* NULL: nobody waits any more */
+	launch_fn fn; /* nullptr: nobody waits any more */
 	void *arg;
 };
 
@@ -69,7 +69,7 @@ static void on_retry(void *arg)
 {
 	struct node *n = arg;
 
-	n->launcher->retry = NULL;
+	n->launcher->retry = nullptr;
 	launcher_connect(n);
 }
 
@@ -140,7 +140,7 @@ void launcher_connect(struct node *n)
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/launcher.sock", n->cfg.run_dir);
-	n->launcher->fd = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
+	n->launcher->fd = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 	if (n->launcher->fd >= 0)
 		n->launcher->watch = loop_add_fd(n->loop, n->launcher->fd, EPOLLIN, launcher_event, n);
 	if (n->launcher->watch) {
@@ -171,7 +171,7 @@ bool launcher_lacks(const struct node *n, unsigned capability)
 
 	return launcher_there(n) && sock_peer_cred(n->launcher->fd, &pid, &uid, &gid) == 0 && uid == 0 &&
 	       proc_read_status(pid, "CapBnd", bound, sizeof(bound)) == 0 &&
-	       !(strtoull(bound, NULL, 16) >> capability & 1);
+	       !(strtoull(bound, nullptr, 16) >> capability & 1);
 }
 
 bool launcher_there(const struct node *n)
@@ -185,8 +185,8 @@ static void on_timeout(void *arg)
 	launch_fn fn = l->fn;
 	struct err e = {0};
 
-	l->deadline = NULL;
-	l->fn = NULL; /* it stays, so that a helper that comes after all is ended */
+	l->deadline = nullptr;
+	l->fn = nullptr; /* it stays, so that a helper that comes after all is ended */
 	if (!fn)
 		return;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "the launcher did not answer");
@@ -202,20 +202,20 @@ static struct launch *send_request(struct node *n, uint64_t id, const struct buf
 
 	if (!launcher_there(n)) {
 		(void)err_reason(e, REASON_INTERNAL, -ENOTCONN, "the launcher of %s does not answer", n->name);
-		return NULL;
+		return nullptr;
 	}
 	l = calloc(1, sizeof(*l));
 	if (!l || !frame) {
 		free(l);
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	r = (int)sock_send_fd(n->launcher->fd, buf_head(frame), frame->len, fd);
 	if (r < 0) {
 		(void)err_reason(e, REASON_INTERNAL, r, "the launcher of %s takes no request: %s", n->name,
 				 strerror(-r));
 		free(l);
-		return NULL;
+		return nullptr;
 	}
 	*l = (struct launch){.next = n->launcher->launches, .node = n, .id = id, .fn = fn, .arg = arg};
 	l->deadline = loop_add_timer(n->loop, clock_mono_ns() + LAUNCH_NS, on_timeout, l);
@@ -264,7 +264,7 @@ struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, lau
 void launch_forget(struct launch *l)
 {
 	if (l)
-		l->fn = NULL;
+		l->fn = nullptr;
 }
 
 void launch_keep(struct launch *l)

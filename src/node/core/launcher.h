@@ -15,7 +15,7 @@ struct node;
 /* pid: of the helper, 0 when e is set. Called exactly once, also when the launcher is lost. */
 typedef void (*launch_fn)(struct node *n, void *arg, pid_t pid, const struct err *e);
 
-struct launcher *launcher_new(void); /* NULL: out of memory */
+struct launcher *launcher_new(void); /* nullptr: out of memory */
 void launcher_connect(struct node *n); /* retries by itself for ever */
 void launcher_close(struct node *n);
 bool launcher_there(const struct node *n);
@@ -31,7 +31,7 @@ struct launch *launch_hook(struct node *n, const struct wire_launch_hook *m, lau
 void launch_forget(struct launch *l); /* its function will not be called; the helper, if one comes, is ended */
 void launch_keep(struct launch *l); /* likewise, but the helper stays: it has spoken before the launcher */
 void launch_kill(struct node *n, pid_t pid);
-/* What needs no answer; NULL: nothing. False: the launcher is not there, or has not read for long. */
+/* What needs no answer; nullptr: nothing. False: the launcher is not there, or has not read for long. */
 bool launcher_tell(struct node *n, const struct buf *frame);
 
 #endif

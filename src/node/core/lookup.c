@@ -20,7 +20,7 @@ struct lookup {
 	struct node *node;
 	struct lookup *next; /* of those that were given up */
 	/* of one that is waited for */
-	void (*ended)(struct lookup *l, const struct err *e); /* e: NULL when it is found */
+	void (*ended)(struct lookup *l, const struct err *e); /* e: nullptr when it is found */
 	struct loop_watch *timer;
 	uint64_t until_ns;
 	void *arg;
@@ -65,7 +65,7 @@ static struct lookup *lookup_new(struct node *n, const char *name, uint16_t port
 	struct gaicb *list[1];
 
 	if (!l)
-		return NULL;
+		return nullptr;
 	l->node = n;
 	l->port = port;
 	(void)snprintf(l->name, sizeof(l->name), "%s", name);
@@ -76,7 +76,7 @@ static struct lookup *lookup_new(struct node *n, const char *name, uint16_t port
 	if (getaddrinfo_a(GAI_NOWAIT, list, 1, &none) == 0)
 		return l;
 	free(l);
-	return NULL;
+	return nullptr;
 }
 
 static void check_lookups(void *arg)
@@ -85,7 +85,7 @@ static void check_lookups(void *arg)
 	int r = gai_error(&l->ask);
 	struct err e = {0};
 
-	l->timer = NULL;
+	l->timer = nullptr;
 	if (r == EAI_INPROGRESS && clock_mono_ns() < l->until_ns) {
 		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + LOOK_NS, check_lookups, l);
 		if (l->timer)
@@ -96,7 +96,7 @@ static void check_lookups(void *arg)
 			      ASK_SECONDS, l->name);
 	else if (r)
 		(void)err_set(&e, -EHOSTUNREACH, "the name %s leads to no address: %s", l->name, gai_strerror(r));
-	l->ended(l, r ? &e : NULL);
+	l->ended(l, r ? &e : nullptr);
 }
 
 static struct lookup *lookup_wait(struct node *n, const char *name, uint16_t port,
@@ -108,7 +108,7 @@ static struct lookup *lookup_wait(struct node *n, const char *name, uint16_t por
 		l->timer = loop_add_timer(n->loop, clock_mono_ns(), check_lookups, l);
 	if (!l || !l->timer) {
 		lookup_cancel(l);
-		return NULL;
+		return nullptr;
 	}
 	l->ended = ended;
 	l->arg = arg;
@@ -143,7 +143,7 @@ static void answer_lookup(struct lookup *l, const struct err *e)
 {
 	struct request *req = l->arg;
 
-	req->gone = NULL;
+	req->gone = nullptr;
 	if (e) {
 		lookup_cancel(l);
 		req_refuse(req, REASON_ADDRESS, "%s", e->text);
@@ -156,7 +156,7 @@ static void answer_lookup(struct lookup *l, const struct err *e)
 static void client_gone(struct request *req, void *arg)
 {
 	lookup_cancel(arg);
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 void lookup_for(struct request *req, const char *name, void (*again)(struct request *req))
@@ -174,7 +174,7 @@ void lookup_for(struct request *req, const char *name, void (*again)(struct requ
 
 const struct addrinfo *lookup_found(const struct request *req)
 {
-	return req->found ? req->found->ask.ar_result : NULL;
+	return req->found ? req->found->ask.ar_result : nullptr;
 }
 
 void lookup_done(struct request *req)

@@ -18,13 +18,13 @@ struct addrinfo;
 
 /* Calls again(req) when the name is found, with req->found; answers req itself when it leads nowhere. */
 void lookup_for(struct request *req, const char *name, void (*again)(struct request *req));
-const struct addrinfo *lookup_found(const struct request *req); /* NULL: nothing was asked for */
+const struct addrinfo *lookup_found(const struct request *req); /* nullptr: nothing was asked for */
 void lookup_done(struct request *req); /* forgets it; before req is answered */
 
-/* Calls done() from the loop, once: with a socket as of sock_start_tcp(), or with -errno and e. NULL: no memory. */
+/* Calls done() from the loop, once: with a socket as of sock_start_tcp(), or with -errno and e. nullptr: no memory. */
 struct lookup *lookup_connect(struct node *n, const char *name, uint16_t port,
 			      void (*done)(void *arg, int fd, const struct err *e), void *arg);
-void lookup_cancel(struct lookup *l); /* before that; NULL is legal */
+void lookup_cancel(struct lookup *l); /* before that; nullptr is legal */
 
 /* One node at a time is looked for. */
 bool lookup_start(struct node *n, const char *name); /* false: another one is under way, or no memory */

@@ -31,7 +31,7 @@ struct node {
 	uint64_t started_ns; /* CLOCK_MONOTONIC */
 
 	/* who we are; state.c */
-	struct keys *keys; /* NULL: in no cluster; the private ones are not here */
+	struct keys *keys; /* nullptr: in no cluster; the private ones are not here */
 	int keys_fd; /* key_monitor.c */
 	struct loop_watch *keys_watch;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
@@ -51,14 +51,14 @@ struct node {
 	struct sampler sampler;
 	struct policy *policy; /* always there; in no cluster it knows this node only */
 	struct buf actions; /* of the policy, that are to be carried out: one struct policy_action after the other */
-	struct recorder *recorder; /* NULL: nothing is recorded */
+	struct recorder *recorder; /* nullptr: nothing is recorded */
 	struct control *control;
 	struct loop_watch *second; /* timer of the next sample */
 	struct loop_watch *tick; /* of gossip between two samples */
 
 	struct account *accounts; /* process/accounts.c */
-	struct lives *lives; /* report/lifecycle.c; NULL: no history is kept */
-	struct day *day; /* api/methods_day.c; NULL: out of memory */
+	struct lives *lives; /* report/lifecycle.c; nullptr: no history is kept */
+	struct day *day; /* api/methods_day.c; nullptr: out of memory */
 	bool families_dirty;
 	struct helper *helpers;
 	struct loop_watch *helper_watch;
@@ -68,13 +68,13 @@ struct node {
 	struct peer *peers;
 	unsigned n_peers;
 	struct absent *absent;
-	struct lookup *lookup; /* lookup.c: a name that is asked for; NULL: none */
+	struct lookup *lookup; /* lookup.c: a name that is asked for; nullptr: none */
 	struct conn *conns; /* cluster/conns.c: connections that are open or being opened */
 	struct loop_watch *listen_watch;
 	int listen_fd;
-	struct members *members; /* cluster/members.c; NULL: in no cluster */
-	struct renewal *renewal; /* cluster/renewal.c; NULL: none is under way */
-	struct join *joining; /* our own attempt, NULL: none */
+	struct members *members; /* cluster/members.c; nullptr: in no cluster */
+	struct renewal *renewal; /* cluster/renewal.c; nullptr: none is under way */
+	struct join *joining; /* our own attempt, nullptr: none */
 	struct move *moves;
 	struct offer *offers;
 	struct peer_ask *asks; /* clients that wait for what another node says; cluster/peer_calls.c */
@@ -103,8 +103,10 @@ struct node {
 	struct buf frame; /* the message that is just being sent; see NODE_FRAME */
 };
 
-/* Encodes struct wire_<name> *m into the node's scratch buffer; gives that, or NULL when m does not fit its bounds. */
-#define NODE_FRAME(n, name, m) (buf_clear(&(n)->frame), wire_##name##_encode(m, &(n)->frame) < 0 ? NULL : &(n)->frame)
+/* Encodes struct wire_<name> *m into the node's scratch buffer; gives that, or nullptr when m does not fit its bounds.
+ */
+#define NODE_FRAME(n, name, m) \
+	(buf_clear(&(n)->frame), wire_##name##_encode(m, &(n)->frame) < 0 ? nullptr : &(n)->frame)
 
 /* main.c */
 /* Takes the node into the state "member": opens the port, makes the policy anew. */

@@ -387,15 +387,15 @@ static void print_OWNER(const void *field, char *buf, size_t cap)
 
 static const struct setting table[] = {
 #define SECTION(section, help)
-#define SETTING(sec, nam, kind, d, w, h)                         \
-	{.section = #sec,                                        \
-	 .name = #nam,                                           \
-	 .def = (d),                                             \
-	 .help = (h),                                            \
-	 .parse = parse_##kind,                                  \
-	 .print = print_##kind,                                  \
-	 .offset = offsetof(struct settings, sec##_##nam),       \
-	 .size = sizeof(((struct settings *)NULL)->sec##_##nam), \
+#define SETTING(sec, nam, kind, d, w, h)                            \
+	{.section = #sec,                                           \
+	 .name = #nam,                                              \
+	 .def = (d),                                                \
+	 .help = (h),                                               \
+	 .parse = parse_##kind,                                     \
+	 .print = print_##kind,                                     \
+	 .offset = offsetof(struct settings, sec##_##nam),          \
+	 .size = sizeof(((struct settings *)nullptr)->sec##_##nam), \
 	 .when = (w)},
 #include "settings.def"
 #undef SETTING
@@ -475,8 +475,8 @@ static bool is_line(const char *s)
 {
 	s += strspn(s, " \t\r\n");
 	if (*s == '[')
-		return strchr(s, ']') != NULL;
-	return !*s || *s == '#' || *s == ';' || strpbrk(s, "=:") != NULL;
+		return strchr(s, ']') != nullptr;
+	return !*s || *s == '#' || *s == ';' || strpbrk(s, "=:") != nullptr;
 }
 
 static bool known_section(const char *name)
@@ -532,7 +532,7 @@ static char *next_line(char *buf, int cap, void *stream)
 	size_t blanks = strspn(r->rest, " \t"), all, n;
 
 	if (!*r->rest)
-		return NULL;
+		return nullptr;
 	r->line++;
 	r->go_on = blanks && !begins_anew(r->rest + blanks);
 	r->rest += r->go_on ? 0 : blanks;
@@ -662,7 +662,7 @@ static int take_line(void *user, const char *section, const char *name, const ch
 /* 0, or -errno after a mistake was told; a file that is not there is one only when it is needed. */
 static int read_file(struct reading *r, const char *path, bool needed)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	struct err e = {0};
 	int line;
 
@@ -697,7 +697,7 @@ static unsigned load(struct reading r, bool needed, struct settings *ret, unsign
 {
 	_cleanup_free_ struct settings *s = malloc(sizeof(*s));
 	const char *path = r.path;
-	struct dirent **found = NULL;
+	struct dirent **found = nullptr;
 	unsigned files = 0;
 	char dir[512], file[800];
 	int i, n;

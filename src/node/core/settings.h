@@ -66,7 +66,7 @@ void settings_init(struct settings *ret); /* the defaults */
 /*
  * Reads path and the drop-ins in the directory path.d, later ones over earlier ones; what is not said is the default.
  * needed: a file that is not there is a mistake. Returns how many mistakes there are; *ret is what was read if there
- * are none, else as before. *ret_files (may be NULL): how many files were read.
+ * are none, else as before. *ret_files (may be nullptr): how many files were read.
  */
 unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
 		       settings_complain complain, void *arg) _must_check_;

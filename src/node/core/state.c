@@ -27,14 +27,14 @@
 
 static json_t *load_json(const struct node *n, const char *name, const char *loss)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char path[300];
 	json_t *doc;
 	int r;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", n->cfg.state_dir, name);
-	r = file_read_all(path, FILE_MAX, &text, NULL);
-	doc = r < 0 ? NULL : json_loads(text, 0, NULL);
+	r = file_read_all(path, FILE_MAX, &text, nullptr);
+	doc = r < 0 ? nullptr : json_loads(text, 0, nullptr);
 	if (r == 0 && !doc)
 		log_warn("%s is damaged, so %s", path, loss);
 	return doc;
@@ -42,7 +42,7 @@ static json_t *load_json(const struct node *n, const char *name, const char *los
 
 static int save_json(const struct node *n, const char *name, json_t *doc)
 {
-	_cleanup_free_ char *text = doc ? json_dumps(doc, JSON_INDENT(1)) : NULL;
+	_cleanup_free_ char *text = doc ? json_dumps(doc, JSON_INDENT(1)) : nullptr;
 	char path[300];
 
 	json_decref(doc);

@@ -58,7 +58,7 @@ static int ask_group(const struct passwd *pw, const char *name)
 {
 	_cleanup_free_ char *text = malloc(GROUP_BYTES);
 	_cleanup_free_ gid_t *gids = malloc(GROUPS_MAX * sizeof(gid_t));
-	struct group gr, *found = NULL;
+	struct group gr, *found = nullptr;
 	int n = GROUPS_MAX;
 
 	if (!text || !gids || getgrnam_r(name, &gr, text, GROUP_BYTES, &found) != 0 || !found ||
@@ -73,7 +73,7 @@ static int ask_group(const struct passwd *pw, const char *name)
 static void *ask_service(void *arg)
 {
 	struct entry *x = arg;
-	struct passwd pw, *found = NULL;
+	struct passwd pw, *found = nullptr;
 	char text[ENTRY_BYTES];
 	int error = *x->key.name ? getpwnam_r(x->key.name, &pw, text, sizeof(text), &found)
 				 : getpwuid_r(x->key.uid, &pw, text, sizeof(text), &found);
@@ -94,7 +94,7 @@ static void *ask_service(void *arg)
 	users.threads--;
 	(void)pthread_cond_broadcast(&users.answered);
 	(void)pthread_mutex_unlock(&users.lock);
-	return NULL;
+	return nullptr;
 }
 
 static void begin_question(struct entry *x, unsigned threads_most)
@@ -104,8 +104,8 @@ static void begin_question(struct entry *x, unsigned threads_most)
 
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	x->asked = users.threads < threads_most && pthread_create(&thread, NULL, ask_service, x) == 0;
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	x->asked = users.threads < threads_most && pthread_create(&thread, nullptr, ask_service, x) == 0;
+	(void)pthread_sigmask(SIG_SETMASK, &before, nullptr);
 	if (!x->asked)
 		return;
 	(void)pthread_detach(thread);
@@ -126,7 +126,7 @@ static void await_answer(const struct entry *x, uint64_t patience_ns)
 
 static struct entry *entry_of(const struct user *key, const char *group)
 {
-	struct entry *x, *oldest = NULL;
+	struct entry *x, *oldest = nullptr;
 
 	for (x = users.entries; x < users.entries + users.n; x++) {
 		if (x->key.uid == key->uid && !strcmp(x->key.name, key->name) && !strcmp(x->group, group))
@@ -189,7 +189,7 @@ static void ask_again(void *arg)
 	struct put_off p = *(struct put_off *)arg;
 
 	free(arg);
-	p.req->gone = NULL;
+	p.req->gone = nullptr;
 	p.again(p.req);
 }
 
@@ -197,7 +197,7 @@ static void client_gone(struct request *req, void *arg)
 {
 	loop_remove(((struct put_off *)arg)->timer);
 	free(arg);
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 bool request_put_off(struct request *req, void (*again)(struct request *req))

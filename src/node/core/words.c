@@ -129,7 +129,7 @@ static bool match(const struct words *words, const char *word, bool (*fit)(const
 
 bool words_match(const struct words *words, const char *word)
 {
-	return match(words, word, fits, NULL, NULL);
+	return match(words, word, fits, nullptr, nullptr);
 }
 
 bool words_match_user(const struct words *words, const char *user, words_member is_member, void *arg)
@@ -144,7 +144,7 @@ bool words_exclude_some(const struct words *words)
 
 bool words_match_program(const struct words *words, const char *comm)
 {
-	return match(words, comm, fits_program, NULL, NULL);
+	return match(words, comm, fits_program, nullptr, nullptr);
 }
 
 /* ---- patterns that read otherwise than they match ---------------------------------------------------------------- */
@@ -187,7 +187,7 @@ static bool is_uid(const char *p)
 {
 	size_t n;
 
-	p += strchr("@%", *p) != NULL;
+	p += strchr("@%", *p) != nullptr;
 	n = strspn(p, DIGITS);
 	return *p == '#' || strpbrk(p, "<>") ||
 	       (n && n <= UID_DIGITS && (!p[n] || (p[n] == '-' && !p[n + 1 + strspn(p + n + 1, DIGITS)])));
@@ -238,10 +238,10 @@ static const struct {
 
 int words_check(const struct words *list, enum words_of of, char *why, size_t cap)
 {
-	char text[WORDS_MAX], *word, *save = NULL;
+	char text[WORDS_MAX], *word, *save = nullptr;
 
 	memcpy(text, list->text, sizeof(text));
-	for (word = strtok_r(text, " ", &save); word; word = strtok_r(NULL, " ", &save)) {
+	for (word = strtok_r(text, " ", &save); word; word = strtok_r(nullptr, " ", &save)) {
 		const char *pattern = word + (*word == '!' && word[1] && of != WORDS_OF_PATHS);
 
 		for (size_t i = 0; i < ARRAY_SIZE(slips); i++) {

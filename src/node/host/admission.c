@@ -59,7 +59,7 @@ const char *admission_closed(const struct node *n)
 		return "takes no guests while its owner is there";
 	if (s->guests_most && helpers_guests(n) + offers_count(n) >= s->guests_most)
 		return "has as many guests as it takes";
-	return NULL;
+	return nullptr;
 }
 
 static void tell_policy(struct node *n, enum policy_admin_op op)
@@ -67,12 +67,12 @@ static void tell_policy(struct node *n, enum policy_admin_op op)
 	struct policy_event ev = {.type = POLICY_EV_ADMIN, .now_ns = clock_mono_ns()};
 
 	ev.admin.op = op;
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 void admission_tell(struct node *n)
 {
-	bool closed = admission_closed(n) != NULL, kept = n->stay || n->drained;
+	bool closed = admission_closed(n) != nullptr, kept = n->stay || n->drained;
 
 	if (kept != n->kept) {
 		n->kept = kept;
@@ -204,7 +204,7 @@ static bool used_lately(const char *pattern, time_t idle)
 	bool used = false;
 	size_t i;
 
-	if (glob(pattern, GLOB_NOSORT, NULL, &found) == 0)
+	if (glob(pattern, GLOB_NOSORT, nullptr, &found) == 0)
 		for (i = 0; i < found.gl_pathc && !used; i++)
 			used = stat(found.gl_pathv[i], &st) == 0 && st.st_atime >= now - idle &&
 			       st.st_atime <= now + AHEAD_SECONDS;
@@ -214,11 +214,11 @@ static bool used_lately(const char *pattern, time_t idle)
 
 static bool is_here(const struct settings *s)
 {
-	char list[WORDS_MAX], *word, *save = NULL;
+	char list[WORDS_MAX], *word, *save = nullptr;
 	bool here = false;
 
 	memcpy(list, s->owner_terminals.text, sizeof(list));
-	for (word = strtok_r(list, " ", &save); word && !here; word = strtok_r(NULL, " ", &save))
+	for (word = strtok_r(list, " ", &save); word && !here; word = strtok_r(nullptr, " ", &save))
 		here = used_lately(word, (time_t)s->owner_idle);
 	return here;
 }
@@ -291,7 +291,7 @@ int admission_reload(struct node *n, struct err *e)
 
 	if (config_read(&n->cfg, false, &s, &files, e) < 0)
 		return e->code;
-	settings_late(&n->settings, &s, log_needs_restart, NULL);
+	settings_late(&n->settings, &s, log_needs_restart, nullptr);
 	other_cpus = s.guests_each_cpus != n->settings.guests_each_cpus ||
 		     s.guests_user_cpus != n->settings.guests_user_cpus;
 	n->settings = s;

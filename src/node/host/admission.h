@@ -8,9 +8,9 @@
 
 struct node;
 
-/* Why this node takes no guests at all now; NULL: it does. */
+/* Why this node takes no guests at all now; nullptr: it does. */
 const char *admission_closed(const struct node *n);
-struct owner *owner_new(void); /* NULL: out of memory */
+struct owner *owner_new(void); /* nullptr: out of memory */
 void admission_tell(struct node *n); /* the policy, when that has changed */
 int admission_open(struct node *n, struct err *e) _must_check_; /* while there is the right to make a file */
 void admission_close(struct node *n);

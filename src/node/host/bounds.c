@@ -118,7 +118,7 @@ int bounds_admit(struct node *n, const char *user, uint64_t bytes, struct err *e
 /* Of those with that key: the one with the most, and of equals the newest. */
 static struct use *greatest(const struct uses *all, enum scope scope, uint64_t key, enum resource what)
 {
-	struct use *best = NULL;
+	struct use *best = nullptr;
 
 	for (struct use *u = all->v; u < all->v + all->n; u++)
 		if (u->key[scope] == key &&

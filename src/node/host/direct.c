@@ -53,8 +53,8 @@ void direct_start_opener(struct helper *h, const struct wire_helper_opener *m, i
 	if (shares_quota_with_guests(h->os_pid))
 		log_some(LOG_INFO_, "a guest gets no direct files: this node's guests have a CPU quota; "
 				    "limit them by AllowedCPUs= or CPUWeight= instead");
-	else if (!launch_opener(h->node, h->user, m->uid, fd, on_launched, NULL, &e))
-		on_launched(h->node, NULL, 0, &e);
+	else if (!launch_opener(h->node, h->user, m->uid, fd, on_launched, nullptr, &e))
+		on_launched(h->node, nullptr, 0, &e);
 }
 
 static bool may_have_files(const struct helper *h)

@@ -7,7 +7,7 @@
 
 struct node;
 
-struct suspend *suspend_new(void); /* NULL: out of memory */
+struct suspend *suspend_new(void); /* nullptr: out of memory */
 int drain_open(struct node *n, struct err *e) _must_check_; /* while the daemon may make files in the run directory */
 void drain_load(struct node *n); /* after a restart */
 enum drain_cause { DRAIN_ORDERED = 1, DRAIN_SLEEP = 2 /* the machine is about to */ };

@@ -23,9 +23,9 @@
 
 struct eviction {
 	struct node *node;
-	struct request *req; /* NULL: its client has gone */
+	struct request *req; /* nullptr: its client has gone */
 	struct loop_watch *deadline;
-	struct helper *agent; /* NULL: it does not wait for it any more */
+	struct helper *agent; /* nullptr: it does not wait for it any more */
 	int64_t pid;
 	char comm[16], home[NODE_NAME_MAX + 1];
 	uint64_t since_ns;
@@ -51,8 +51,8 @@ static void on_client_gone(struct request *req, void *arg)
 {
 	struct eviction *v = arg;
 
-	v->req = NULL;
-	req_reply(req, NULL);
+	v->req = nullptr;
+	req_reply(req, nullptr);
 }
 
 /* Once: the guest has gone (e->code 0), or why it has not. */
@@ -62,9 +62,9 @@ static void finish_eviction(struct eviction *v, const struct err *e)
 
 	loop_remove(v->deadline);
 	if (v->agent)
-		v->agent->eviction = NULL;
+		v->agent->eviction = nullptr;
 	if (req) {
-		req->gone = NULL;
+		req->gone = nullptr;
 		if (e->code)
 			req_refuse_err(req, e);
 		else
@@ -82,7 +82,7 @@ static void on_timeout(void *arg)
 	struct eviction *v = arg;
 	struct err e = {0};
 
-	v->deadline = NULL;
+	v->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT,
 			 "%s was asked to take process %lld away and has not done so yet", v->home, (long long)v->pid);
 	finish_eviction(v, &e);
@@ -118,10 +118,10 @@ void evict_answered(struct helper *h, bool ok, unsigned reason)
 	finish_eviction(h->eviction, &e);
 }
 
-/* The one guest of that number. NULL: there is none, or (with e) there are several. */
+/* The one guest of that number. nullptr: there is none, or (with e) there are several. */
 static struct helper *find_guest(const struct node *n, int64_t pid, struct err *e)
 {
-	struct helper *h, *found = NULL;
+	struct helper *h, *found = nullptr;
 
 	for (h = n->helpers; h; h = h->next) {
 		if (!h->greeted || h->kind != HELPER_AGENT || !h->arrived_ns || h->pid != pid)
@@ -131,7 +131,7 @@ static struct helper *find_guest(const struct node *n, int64_t pid, struct err *
 			    e, REASON_GUEST, -EBUSY,
 			    "%s and %s have a guest of the number %lld here: order it on one of these nodes",
 			    found->home, h->home, (long long)pid);
-			return NULL;
+			return nullptr;
 		}
 		found = h;
 	}
@@ -160,7 +160,7 @@ bool evict(struct request *req, int64_t pid, const char *to)
 				 h->home);
 	else if (h && h->eviction)
 		(void)err_reason(&e, REASON_BUSY, -EBUSY, "process %lld is being sent away", (long long)pid);
-	v = e.code ? NULL : calloc(1, sizeof(*v));
+	v = e.code ? nullptr : calloc(1, sizeof(*v));
 	if (!v && !e.code)
 		(void)err_set(&e, -ENOMEM, "out of memory");
 	if (!v) {

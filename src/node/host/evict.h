@@ -10,7 +10,7 @@ struct helper;
 struct node;
 struct request;
 
-struct evictions *evictions_new(void); /* NULL: out of memory */
+struct evictions *evictions_new(void); /* nullptr: out of memory */
 /* True: the order was about a guest, and req is answered. */
 bool evict(struct request *req, int64_t pid, const char *to);
 void evict_answered(struct helper *h, bool ok, unsigned reason);

@@ -100,14 +100,14 @@ static void answer_open(struct node *n, const char *peer, uint64_t ask, const st
 {
 	struct wire_peer_exec_ready w = {
 	    .id = ask, .error = e->code, .reason = e->reason, .sentence = wire_str(e->text), .link_id = link_id};
-	struct peer *p = *peer ? peer_find(n, peer) : NULL;
+	struct peer *p = *peer ? peer_find(n, peer) : nullptr;
 
 	if (!*peer)
 		client_ready(n, ask, e, link_id, psk);
 	if (link_id)
 		w.psk = (struct wire_bytes){psk, LINK_PSK_SIZE};
 	if (p)
-		(void)!peer_send(p, NODE_FRAME(n, peer_exec_ready, &w), NULL);
+		(void)!peer_send(p, NODE_FRAME(n, peer_exec_ready, &w), nullptr);
 }
 
 /* Gives a session up whose link has not been passed on. */
@@ -117,7 +117,7 @@ static void session_drop(struct exec_session *s, const struct err *e)
 
 	log_some(LOG_INFO_, "no executor for user id %u of %s: %s", s->uid, s->client ? "a client" : s->peer, e->text);
 	if (s->state == SESSION_LAUNCH)
-		answer_open(n, s->peer, s->ask, e, 0, NULL);
+		answer_open(n, s->peer, s->ask, e, 0, nullptr);
 	if (s->pid)
 		launch_kill(n, s->pid);
 	session_free(s);
@@ -128,7 +128,7 @@ static void session_late(void *arg)
 	struct exec_session *s = arg;
 	struct err e = {0};
 
-	s->deadline = NULL;
+	s->deadline = nullptr;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "%s",
 			 s->state == SESSION_LAUNCH
 			     ? "an executor does not start in time: the node is overloaded, or its name service is slow"
@@ -187,7 +187,7 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 	struct exec_session *s = arg;
 	struct err told = *e;
 
-	s->launch = NULL;
+	s->launch = nullptr;
 	s->pid = pid;
 	if (!e->code)
 		return;
@@ -237,13 +237,13 @@ static void session_start(struct node *n, const char *peer, uint64_t client, con
 
 	sweep_sessions(n);
 	if (admit_user(n, peer, user, uid, files, &e) < 0) {
-		answer_open(n, peer, ask, &e, 0, NULL);
+		answer_open(n, peer, ask, &e, 0, nullptr);
 		return;
 	}
 	s = calloc(1, sizeof(*s));
 	if (!s) {
 		(void)err_reason(&e, REASON_INTERNAL, -ENOMEM, "out of memory");
-		answer_open(n, peer, ask, &e, 0, NULL);
+		answer_open(n, peer, ask, &e, 0, nullptr);
 		return;
 	}
 	*s = (struct exec_session){.next = n->exec->sessions,
@@ -381,7 +381,7 @@ static void stranger_event(void *arg, int fd, uint32_t events)
 	struct exec_stranger *k = arg;
 	struct node *n = k->node;
 	struct wire_executor_hello m;
-	struct exec_session *s = NULL;
+	struct exec_session *s = nullptr;
 	struct wire_header h;
 	uint8_t bytes[MESSAGE_MAX];
 	ssize_t r = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT | MSG_TRUNC);
@@ -407,7 +407,7 @@ static void stranger_event(void *arg, int fd, uint32_t events)
 static void accept_executor(void *arg, int fd, uint32_t events)
 {
 	struct node *n = arg;
-	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	struct exec_stranger *k;
 	pid_t pid;
 	uid_t uid;

@@ -98,7 +98,7 @@ static uint64_t read_bound(const struct guest_memory *r)
 
 	if (!r->dir[0] || file_read_small(bound_file(r, file, sizeof(file)), text, sizeof(text)) <= 0)
 		return 0;
-	return strtoull(text, NULL, 10);
+	return strtoull(text, nullptr, 10);
 }
 
 static void check_memory(void *arg);
@@ -130,7 +130,7 @@ void guest_memory_close(struct node *n)
 /* Not by the last sample, which lacks a guest that has just come. */
 pid_t guest_memory_find(const struct helper *h, struct proc_stat *ret)
 {
-	_cleanup_fclose_ FILE *children = h->guest ? NULL : proc_open_children(h->os_pid, h->os_pid);
+	_cleanup_fclose_ FILE *children = h->guest ? nullptr : proc_open_children(h->os_pid, h->os_pid);
 
 	if (h->guest)
 		return proc_read_stat(h->guest, ret) == 0 ? h->guest : 0;
@@ -160,7 +160,7 @@ static uint64_t read_used(const struct node *n)
 
 	if (k > 0) {
 		text[k] = '\0';
-		return sample_without_cache(n->room->dir, !n->room->v2, strtoull(text, NULL, 10));
+		return sample_without_cache(n->room->dir, !n->room->v2, strtoull(text, nullptr, 10));
 	}
 	for (h = n->helpers; h; h = h->next)
 		if (has_arrived(h))
@@ -210,7 +210,7 @@ static void note_growth(struct node *n)
 	const struct helper *h;
 
 	/* Without a group, what comes in for a guest would look as if others took it. */
-	for (h = r->usage_fd < 0 ? n->helpers : NULL; h; h = h->next)
+	for (h = r->usage_fd < 0 ? n->helpers : nullptr; h; h = h->next)
 		if (h->kind == HELPER_AGENT && !h->arrived_ns)
 			r->growth = (struct growth){0};
 	growth_note(&r->growth, n->sampler.mem_free + read_used(n), clock_mono_ns(), leave_ms(n));
@@ -344,7 +344,7 @@ static void check_memory(void *arg)
 	uint64_t mark, mem_free, wait, left = bounds_enforce(n);
 	struct policy_host host;
 
-	n->room->look = NULL;
+	n->room->look = nullptr;
 	sampler_memory(&n->sampler);
 	note_growth(n);
 	host = host_of(n);

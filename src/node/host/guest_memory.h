@@ -21,7 +21,7 @@ struct guest_memory {
 	uint64_t used, bound; /* bytes, of all guests together; see guest_memory.c */
 	struct growth growth;
 	struct loop_watch *look;
-	struct memcg_event *bell; /* memcg_event.c; NULL: none */
+	struct memcg_event *bell; /* memcg_event.c; nullptr: none */
 	uint64_t stuck_ns; /* since when guests have been seen at the limit; 0: they are not */
 	uint64_t freed_ns; /* until when memory is expected from a guest that has left */
 	uint64_t raised_ns; /* when it was raised for them */

@@ -64,7 +64,7 @@ static struct memcg_event *add_threshold(struct node *n, uint64_t used, void (*f
 	char what[24];
 
 	if (!b)
-		return NULL;
+		return nullptr;
 	*b = (struct memcg_event){.node = n, .fn = fn, .used = used, .fd = -1};
 	if (!n->room->v2)
 		b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -79,7 +79,7 @@ static void guest_done(struct node *n, uint64_t mig, bool ok)
 
 	ev.guest.mig = mig;
 	ev.guest.ok = ok;
-	(void)policy_event(n, &ev, NULL);
+	(void)policy_event(n, &ev, nullptr);
 }
 
 static void offer_free(struct offer *o)
@@ -101,7 +101,7 @@ static void send_refusal(struct node *n, const char *home, uint64_t mig, unsigne
 	struct peer *p = peer_find(n, home);
 
 	if (p)
-		(void)!peer_send(p, NODE_FRAME(n, peer_refuse, &w), NULL);
+		(void)!peer_send(p, NODE_FRAME(n, peer_refuse, &w), nullptr);
 }
 
 /* Gives the offer up: the home is told while it still waits for an answer, and the agent is ended. */
@@ -122,11 +122,11 @@ static void drop_offer(struct offer *o, unsigned reason, const char *sentence)
 static void on_timeout(void *arg)
 {
 	struct offer *o = arg;
-	const struct helper *h = o->agent ? helper_find_pid(o->node, HELPER_AGENT, o->agent) : NULL;
+	const struct helper *h = o->agent ? helper_find_pid(o->node, HELPER_AGENT, o->agent) : nullptr;
 	char text[200];
 
 	/* If it is we who are late, the guest may be running already. */
-	o->deadline = h ? loop_read_first(o->node->loop, h->fd) : NULL;
+	o->deadline = h ? loop_read_first(o->node->loop, h->fd) : nullptr;
 	if (o->deadline)
 		return;
 	(void)snprintf(text, sizeof(text), "%s has waited %llu s in vain for %s; a node may be overloaded: try again",
@@ -195,7 +195,7 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 {
 	struct offer *o = arg;
 
-	o->launch = NULL;
+	o->launch = nullptr;
 	if (e->code)
 		drop_offer(o, e->reason, e->text);
 	else
@@ -209,7 +209,7 @@ static void accept_offer(struct node *n, const char *home, uint64_t mig, uint64_
 	struct peer *p = peer_find(n, home);
 
 	if (p)
-		(void)!peer_send(p, NODE_FRAME(n, peer_accept, &a), NULL);
+		(void)!peer_send(p, NODE_FRAME(n, peer_accept, &a), nullptr);
 }
 
 void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared *w)
@@ -248,7 +248,7 @@ void offers_job(struct node *n, const struct wire_peer_job *m)
 void offers_link(struct node *n, int fd, uint64_t link_id)
 {
 	struct wire_helper_link w = {.link_id = link_id};
-	struct helper *h = NULL;
+	struct helper *h = nullptr;
 	struct offer *o;
 
 	for (o = n->offers; o && !(o->state == OFFER_LINK && o->link_id == link_id); o = o->next)
@@ -256,7 +256,7 @@ void offers_link(struct node *n, int fd, uint64_t link_id)
 	if (o)
 		h = helper_find_pid(n, HELPER_AGENT, o->agent);
 	if (h && fault_point(FAULT_LINK_PASS) < 0)
-		h = NULL;
+		h = nullptr;
 	if (h && helper_send(h, NODE_FRAME(n, helper_link, &w), fd) == 0) {
 		h->link_id = link_id;
 		enter_state(o, OFFER_BUILD);
@@ -370,7 +370,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	}
 	if (w->dry_run) {
 		guest_done(n, w->mig, false);
-		accept_offer(n, p->name, w->mig, 0, NULL, 0);
+		accept_offer(n, p->name, w->mig, 0, nullptr, 0);
 		return;
 	}
 	o = calloc(1, sizeof(*o));

@@ -107,7 +107,7 @@ static void helper_lost(struct helper *h)
 			ev.id.pid = h->pid;
 			note_guest_dying(h);
 			offers_guest_gone(h);
-			(void)policy_event(h->node, &ev, NULL);
+			(void)policy_event(h->node, &ev, nullptr);
 			log_info("guest %lld of %s has gone", (long long)h->pid, h->home);
 		}
 		offers_helper_lost(h);
@@ -122,7 +122,7 @@ struct helper *helper_find_agent(const struct node *n, const char *home, int64_t
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->pid == pid && !strcmp(h->home, home))
 			return h;
-	return NULL;
+	return nullptr;
 }
 
 struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
@@ -132,15 +132,15 @@ struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && has_guest(h, pid, ppid))
 			return h;
-	return NULL;
+	return nullptr;
 }
 
 struct helper *helper_find_guest_here(const struct node *n, pid_t pid)
 {
 	struct proc_stat st;
-	struct helper *h = proc_read_stat(pid, &st) == 0 ? helper_find_guest(n, pid, st.ppid) : NULL;
+	struct helper *h = proc_read_stat(pid, &st) == 0 ? helper_find_guest(n, pid, st.ppid) : nullptr;
 
-	return h && h->arrived_ns ? h : NULL;
+	return h && h->arrived_ns ? h : nullptr;
 }
 
 struct helper *helper_find_forked(const struct node *n, uint64_t link_id)
@@ -150,7 +150,7 @@ struct helper *helper_find_forked(const struct node *n, uint64_t link_id)
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->forked && h->kind == HELPER_AGENT && h->link_id == link_id)
 			return h;
-	return NULL;
+	return nullptr;
 }
 
 struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig)
@@ -160,7 +160,7 @@ struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == kind && h->mig == mig)
 			return h;
-	return NULL;
+	return nullptr;
 }
 
 struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid)
@@ -170,7 +170,7 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 	for (h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == kind && h->os_pid == os_pid)
 			return h;
-	return NULL;
+	return nullptr;
 }
 
 unsigned helpers_guests(const struct node *n)
@@ -204,7 +204,7 @@ void helpers_tell_agents(struct node *n, const struct buf *frame)
 
 static void trace_order(struct helper *h)
 {
-	struct wire_helper_trace_on m = {.on = h->traces != NULL};
+	struct wire_helper_trace_on m = {.on = h->traces != nullptr};
 
 	for (const struct trace *t = h->traces; t; t = t->next)
 		m.on = t->all ? TRACE_SERVED : m.on;
@@ -221,7 +221,7 @@ static struct request *trace_take(struct trace *t)
 		;
 	*p = t->next;
 	free(t);
-	req->gone = NULL;
+	req->gone = nullptr;
 	return req;
 }
 
@@ -235,7 +235,7 @@ static void trace_gone(struct request *req, void *arg)
 	struct trace *t = arg;
 	struct helper *h = t->helper;
 
-	req_reply(trace_take(t), NULL);
+	req_reply(trace_take(t), nullptr);
 	trace_order(h);
 }
 
@@ -272,7 +272,7 @@ static void on_trace(struct helper *h, const struct wire_helper_trace *m)
 static void greet_shepherd(struct helper *h)
 {
 	struct node *n = h->node;
-	struct tracked *t = tracked_get(n, (pid_t)h->pid, NULL);
+	struct tracked *t = tracked_get(n, (pid_t)h->pid, nullptr);
 
 	if (!t || (h->start_time && t->start_time != h->start_time) || (t->shepherd && t->shepherd != h)) {
 		log_warn("shepherd %d is for process %lld, which is not there or has another", h->os_pid,
@@ -331,7 +331,7 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 
 static void take_counts(struct helper *h, struct wire_list list)
 {
-	struct helper_count *counts = list.count ? calloc(list.count, sizeof(*counts)) : NULL;
+	struct helper_count *counts = list.count ? calloc(list.count, sizeof(*counts)) : nullptr;
 	struct wire_call_count c;
 	size_t k = 0;
 
@@ -362,7 +362,7 @@ static uint64_t forwarded_polls(const struct helper *h)
 	uint64_t n = 0;
 
 	for (size_t i = 0; i < h->n_counts; i++)
-		n += sysc_polls(h->counts[i].nr, NULL) ? h->counts[i].forwarded : 0;
+		n += sysc_polls(h->counts[i].nr, nullptr) ? h->counts[i].forwarded : 0;
 	return n;
 }
 
@@ -370,7 +370,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
 	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
 	struct away_totals totals = {.calls = m->calls, .bytes = m->bytes_in + m->bytes_out, .cost_us = m->cost_us};
-	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
 
 	h->cost_us = m->cost_us;
 	take_served(h, m->served);
@@ -449,7 +449,7 @@ static const char *why_lost(const char *sentence)
 
 static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 {
-	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
 	pid_t pid = h->pid ? (pid_t)h->pid : h->gone;
 	char sentence[ERR_TEXT_MAX];
 
@@ -490,11 +490,11 @@ static void on_writes_lost(struct helper *h, const struct wire_helper_writes_los
 static void on_speed(struct helper *h, const struct wire_helper_speed *m)
 {
 	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
-	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : NULL;
+	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
 
 	if (t || h->kind == HELPER_AGENT)
 		(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s", t ? t->host : h->home);
-	if (!ev.speed.name[0] || policy_event(h->node, &ev, NULL) < 0)
+	if (!ev.speed.name[0] || policy_event(h->node, &ev, nullptr) < 0)
 		return;
 	if (m->mib < policy_params(h->node->policy)->bandwidth_mib / 2)
 		log_info("memory travels between here and %s at only %u MiB/s, so large processes move later",
@@ -513,9 +513,9 @@ static void on_channels(struct helper *h, struct wire_helper_channels *m)
 		wire_str_copy(node, sizeof(node), c.node);
 		(void)json_array_append_new(h->channels, json_pack("{s:i, s:s, s:o*, s:o*, s:o*}", "fd", c.fd, "type",
 								   channel_type_name(c.type), "peer",
-								   peer[0] ? json_text(peer) : NULL, "node",
-								   node[0] ? json_text(node) : NULL, "pid",
-								   node[0] ? json_integer(c.pid) : NULL));
+								   peer[0] ? json_text(peer) : nullptr, "node",
+								   node[0] ? json_text(node) : nullptr, "pid",
+								   node[0] ? json_integer(c.pid) : nullptr));
 	}
 }
 
@@ -697,7 +697,7 @@ static int on_forked(struct helper *maker, const struct wire_helper_forked *m, i
 static void helper_accept(void *arg, int fd, uint32_t events)
 {
 	struct node *n = arg;
-	_cleanup_close_ int s = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	_cleanup_close_ int s = accept4(fd, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	struct err e = {0};
 	struct helper *h;
 	pid_t pid;
@@ -733,7 +733,7 @@ void helpers_close(struct node *n)
 		struct tracked *t = tracked_find(n, n->helpers->pid);
 
 		if (t && t->shepherd == n->helpers)
-			t->shepherd = NULL;
+			t->shepherd = nullptr;
 		while (n->helpers->traces)
 			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
 		helper_free(n->helpers);

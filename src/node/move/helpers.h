@@ -68,7 +68,7 @@ struct helper {
 	size_t n_counts;
 	struct wire_served_count *served;
 	size_t n_served;
-	struct json_t *channels; /* a shepherd's that are lent, as in the method Why; NULL: not told */
+	struct json_t *channels; /* a shepherd's that are lent, as in the method Why; nullptr: not told */
 	struct trace *traces; /* clients that look on */
 	pid_t guest; /* of an agent that was forked: the guest, which is not its child; else 0 */
 	uid_t guest_uid; /* host/bounds.c; 0: not looked up */
@@ -92,7 +92,7 @@ struct helper {
 	uint64_t evict_ns;
 	unsigned stuck; /* why it was not taken away then */
 	char no_place[160]; /* what its home has said then, if no node has the memory; else "" */
-	struct eviction *eviction; /* an administrator waits for that; NULL: none */
+	struct eviction *eviction; /* an administrator waits for that; nullptr: none */
 	uint64_t relieve_ns; /* it was sent home for want of memory, or for a bound; 0: never */
 };
 
@@ -104,7 +104,7 @@ struct helper *helper_find_guest_here(const struct node *n, pid_t pid); /* the s
 struct helper *helper_find_forked(const struct node *n, uint64_t link_id); /* whose link this is */
 struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig);
 struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid);
-/* Sends one frame (NULL: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
+/* Sends one frame (nullptr: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
  * which its connection will tell. */
 int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
 void helpers_tell_agents(struct node *n, const struct buf *frame);

@@ -56,7 +56,7 @@ static int judge(struct tracked *t, enum policy_return_op op, bool outgrew_job, 
 	if (!t->shepherd->figures_ns && !bytes)
 		return err_reason(e, REASON_BUSY, -EAGAIN, "the size of process %d is not known yet", t->pid);
 	t->homecoming.is_judged = true;
-	tracked_each(t->node, report_deputy, NULL);
+	tracked_each(t->node, report_deputy, nullptr);
 	t->homecoming.is_judged = false;
 	job_find(&t->job, t->node->name, t->pid);
 	measure_ends(t->node);
@@ -122,7 +122,7 @@ int homecoming_reserve(struct tracked *t, enum move_cause cause, struct err *e)
 void homecoming_cancel(struct tracked *t)
 {
 	if (t->homecoming.is_expected)
-		(void)ask_planner(t, POLICY_RETURN_CANCEL, false, NULL);
+		(void)ask_planner(t, POLICY_RETURN_CANCEL, false, nullptr);
 	t->homecoming.is_expected = false;
 }
 
@@ -193,7 +193,7 @@ static struct search *search_new(const struct tracked *t, bool or_disk, move_fn 
 
 	if (!s) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	*s = (struct search){.pid = t->pid,
 			     .cause = tracked_on_disk(t) ? MOVE_THAW : MOVE_MUST,
@@ -238,7 +238,7 @@ static void on_tried(struct node *n, void *arg, const struct move_result *r)
 
 bool homecoming_move(struct tracked *t, bool or_disk, move_fn fn, void *arg, struct err *e)
 {
-	struct search *s = NULL;
+	struct search *s = nullptr;
 
 	if (spilling_ends_keeper(t))
 		(void)err_reason(e, REASON_BUSY, -EAGAIN, "process %d holds spilled pages, and ends instead", t->pid);
@@ -280,7 +280,7 @@ void homecoming_greet(struct helper *h)
 void homecoming_tell(struct tracked *t)
 {
 	if (!t->homecoming.awaited)
-		tell_shepherd(t, judge(t, POLICY_RETURN_CHECK, false, NULL) == 0 ? HELPER_ROOM_YES : HELPER_ROOM_NO,
+		tell_shepherd(t, judge(t, POLICY_RETURN_CHECK, false, nullptr) == 0 ? HELPER_ROOM_YES : HELPER_ROOM_NO,
 			      false);
 }
 
@@ -317,7 +317,7 @@ void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 	}
 	if (!m->evicted && !(m->needed && has_waited))
 		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);
-	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, NULL, NULL, &e));
+	t->homecoming.awaited = m->evicted && (t->move || move_elsewhere(t, nullptr, nullptr, &e));
 	tell_shepherd(t, t->homecoming.awaited ? HELPER_ROOM_WAIT : HELPER_ROOM_NO, true);
 }
 

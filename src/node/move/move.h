@@ -11,7 +11,7 @@ enum move_state { MOVE_MEASURE, MOVE_MEMORY, MOVE_OFFER, MOVE_LAUNCH, MOVE_ORDER
 struct move {
 	struct move *next;
 	struct node *node;
-	struct tracked *t; /* NULL: the process has ended */
+	struct tracked *t; /* nullptr: the process has ended */
 	pid_t pid;
 	uint64_t start_time;
 	char comm[16];
@@ -38,7 +38,7 @@ struct move {
 	bool *ended_at_once;
 };
 
-/* The connection to the target, known by gossip at least. NULL: e says why there is none. */
+/* The connection to the target, known by gossip at least. nullptr: e says why there is none. */
 struct peer *move_connect(struct node *n, const char *to, struct err *e);
 int move_send_offer(struct move *m, struct peer *p, struct err *e);
 void move_cancel_offer(struct move *m);

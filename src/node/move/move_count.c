@@ -64,7 +64,7 @@ void move_count_end(struct move *m, bool ok, bool target_fault, unsigned reason)
 	m->counted = false;
 	(void)snprintf(done.to, sizeof(done.to), "%s", m->to);
 	if (m->home)
-		(void)policy_event(m->node, &ev, NULL);
+		(void)policy_event(m->node, &ev, nullptr);
 	else
 		policy_move_done(m->node, &done);
 }

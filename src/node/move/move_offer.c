@@ -19,7 +19,7 @@
 /* CPU that the process wants where it is, in thousandths; 0: not known. */
 static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 {
-	const struct sample_proc *s = t->host[0] ? NULL : sampler_find(&n->sampler, t->pid);
+	const struct sample_proc *s = t->host[0] ? nullptr : sampler_find(&n->sampler, t->pid);
 
 	return s ? s->load_milli : 0;
 }
@@ -47,7 +47,7 @@ struct peer *move_connect(struct node *n, const char *to, struct err *e)
 		(void)reach_refuse(p, e);
 	else
 		return p;
-	return NULL;
+	return nullptr;
 }
 
 int move_send_offer(struct move *m, struct peer *p, struct err *e)
@@ -95,5 +95,5 @@ void move_cancel_offer(struct move *m)
 
 	if (!p || m->home || m->look || m->state == MOVE_MEMORY || fault_point(FAULT_MOVE_CANCEL) < 0)
 		return; /* a target that hears nothing drops the agent at its own deadline */
-	(void)!peer_send(p, NODE_FRAME(m->node, peer_cancel, &c), NULL);
+	(void)!peer_send(p, NODE_FRAME(m->node, peer_cancel, &c), nullptr);
 }

@@ -32,7 +32,7 @@ static void answer_host(struct node *n, const char *peer, uint64_t id, const str
 	struct peer *p = peer_find(n, peer);
 
 	if (p)
-		(void)!peer_send(p, NODE_FRAME(n, peer_move_result, &w), NULL);
+		(void)!peer_send(p, NODE_FRAME(n, peer_move_result, &w), nullptr);
 }
 
 static void asked_done(struct node *n, void *arg, const struct move_result *r)
@@ -55,7 +55,7 @@ static bool start_asked(struct tracked *t, const char *to, unsigned reason, stru
 
 void move_request_came(struct node *n, struct peer *p, const struct wire_peer_move_request *w)
 {
-	struct tracked *t = w->pid > 0 && w->pid <= INT32_MAX ? tracked_find(n, (pid_t)w->pid) : NULL;
+	struct tracked *t = w->pid > 0 && w->pid <= INT32_MAX ? tracked_find(n, (pid_t)w->pid) : nullptr;
 	char to[NODE_NAME_MAX + 1];
 	struct err e = {0};
 	struct asked *a;
@@ -95,7 +95,7 @@ void move_request_home(struct node *n, struct helper *agent, const char *to, uns
 	agent->evicting = true;
 	agent->evict_ns = clock_mono_ns();
 	(void)snprintf(agent->evict_to, sizeof(agent->evict_to), "%s", !strcmp(to, "home") ? agent->home : to);
-	if (!p || peer_send(p, NODE_FRAME(n, peer_move_request, &w), NULL) < 0)
+	if (!p || peer_send(p, NODE_FRAME(n, peer_move_request, &w), nullptr) < 0)
 		move_request_done(n, agent, false, REASON_NODE_UNREACHABLE);
 }
 

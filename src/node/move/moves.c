@@ -82,7 +82,7 @@ static void move_free(struct move *m)
 		;
 	*p = m->next;
 	if (m->t && m->t->move == m)
-		m->t->move = NULL;
+		m->t->move = nullptr;
 	launch_forget(m->launch);
 	loop_remove(m->deadline);
 	json_decref(m->refusals);
@@ -145,7 +145,7 @@ static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reaso
 
 void moves_place(struct tracked *t, struct wire_bytes host, unsigned reason)
 {
-	(void)note_place(t, host, reason, NULL, 0);
+	(void)note_place(t, host, reason, nullptr, 0);
 }
 
 /* Why it was to move, as its owner reads it. */
@@ -211,7 +211,7 @@ static void finish_move(struct move *m, struct move_result *r)
 		r->err.reason = REASON_INTERNAL;
 	if (!r->where[0])
 		(void)snprintf(r->where, sizeof(r->where), "%s", m->t ? tracked_place(n, m->t) : m->from);
-	r->refusals = m->refusals ? json_incref(m->refusals) : NULL;
+	r->refusals = m->refusals ? json_incref(m->refusals) : nullptr;
 	log_move(m, r);
 	if (m->t && (!m->dry_run || confining_reason(r))) /* a dry run misses what only a frozen process shows */
 		tracked_note_confined(m->t, confining_reason(r));
@@ -275,7 +275,7 @@ static void on_timeout(void *arg)
 	char text[ERR_TEXT_MAX - 80];
 	struct err e = {0};
 
-	m->deadline = NULL;
+	m->deadline = nullptr;
 	if (m->state == MOVE_MEASURE) {
 		order_if_it_fits(m);
 		return;
@@ -326,7 +326,7 @@ static void offer_again(void *arg)
 {
 	struct move *m = arg;
 
-	m->deadline = NULL;
+	m->deadline = nullptr;
 	make_offer(m);
 }
 
@@ -357,7 +357,7 @@ static void order_shepherd(struct move *m, enum move_state state)
 {
 	struct node *n = m->node;
 	bool stays = state == MOVE_MEMORY;
-	const struct peer *p = m->home || m->disk || m->look || stays ? NULL : peer_find(n, m->to);
+	const struct peer *p = m->home || m->disk || m->look || stays ? nullptr : peer_find(n, m->to);
 	struct wire_helper_move o = {.mig = m->mig,
 				     .home = wire_str(n->name),
 				     .host = wire_str(stays          ? m->t->host
@@ -433,7 +433,7 @@ static void note_moved(struct tracked *t, const struct wire_helper_moved *w, con
 	bool ordered = m && !w->error;
 	unsigned reason = ordered ? causes[m->cause].reason : t->shepherd->home_reason ?: w->reason;
 
-	(void)note_place(t, w->host, reason, ordered ? causes[m->cause].why : NULL, w->freeze_us);
+	(void)note_place(t, w->host, reason, ordered ? causes[m->cause].why : nullptr, w->freeze_us);
 	if (ordered && m->disk)
 		note_frozen(t, m);
 	members_check_process(t);
@@ -502,7 +502,7 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 {
 	struct move *m = arg;
 
-	m->launch = NULL;
+	m->launch = nullptr;
 	if (e->code)
 		fail_move(m, false, e);
 	/* else its HELPER_HELLO goes on */
@@ -578,7 +578,7 @@ void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept 
 	if (fault_point(FAULT_ACCEPT_RECEIVED) < 0)
 		return;
 	if (!m || m->state != MOVE_OFFER || strcmp(m->to, p->name) != 0) {
-		(void)!peer_send(p, NODE_FRAME(n, peer_cancel, &c), NULL); /* too late: nobody will come */
+		(void)!peer_send(p, NODE_FRAME(n, peer_cancel, &c), nullptr); /* too late: nobody will come */
 		return;
 	}
 	if (a->psk.len > sizeof(m->psk) || (!m->dry_run && a->psk.len < LINK_PSK_MIN)) {
@@ -694,7 +694,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	bool home = !*to || !strcmp(to, n->name), look = dry_run && home && !t->host[0];
 	bool disk = !strcmp(to, HOST_DISK);
 	struct err unused;
-	struct peer *p = NULL;
+	struct peer *p = nullptr;
 	bool ended = false;
 	struct move *m;
 
@@ -702,15 +702,15 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	to = home ? n->name : to;
 	tracked_read_user(t); /* the host may refuse that one */
 	if (refuse_at_once(n, t, to, look, dry_run, e) < 0)
-		return NULL;
+		return nullptr;
 	if (home && !dry_run && homecoming_check(t, cause, e) < 0)
-		return NULL;
+		return nullptr;
 	if (!home && !disk && !t->host[0] && is_automatic(cause) && shared_pages_allow(t, cause == MOVE_MUST, e) < 0)
-		return NULL;
+		return nullptr;
 	if (!home && !disk) {
 		p = move_connect(n, to, e);
 		if (!p)
-			return NULL;
+			return nullptr;
 		/* A person's order does not wait for the pause after a failed connection: the node may be back. */
 		if (cause == MOVE_BY_HAND)
 			p->not_before_ns = 0;
@@ -718,7 +718,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	m = calloc(1, sizeof(*m));
 	if (!m) {
 		(void)err_set(e, -ENOMEM, "out of memory");
-		return NULL;
+		return nullptr;
 	}
 	*m = (struct move){.next = n->moves,
 			   .node = n,
@@ -749,9 +749,9 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 	else
 		make_offer(m);
 	if (ended)
-		return NULL;
+		return nullptr;
 	measure_report(t);
-	m->at_once = NULL;
+	m->at_once = nullptr;
 	m->fn = fn;
 	m->arg = arg;
 	return m;
@@ -759,7 +759,7 @@ struct move *move_start(struct node *n, struct tracked *t, const char *to, bool 
 
 void move_forget(struct move *m)
 {
-	m->fn = NULL;
+	m->fn = nullptr;
 }
 
 /* Its shepherd has let the process go before it began with the order, as a call or a signal brought that home. */
@@ -795,7 +795,7 @@ void moves_helper_lost(struct helper *h)
 	if (away)
 		measure_ended(t);
 	call_counts_keep(t);
-	t->shepherd = NULL;
+	t->shepherd = nullptr;
 	if (let_go)
 		moves_place(t, wire_str(""), h->home_reason);
 	if (t->host[0])
@@ -824,8 +824,8 @@ void moves_process_gone(struct tracked *t)
 
 	if (!m)
 		return;
-	m->t = NULL;
-	t->move = NULL;
+	m->t = nullptr;
+	t->move = nullptr;
 	(void)err_reason(&e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %d has ended", t->pid);
 	fail_move(m, false, &e);
 }

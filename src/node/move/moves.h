@@ -22,7 +22,7 @@ struct move_result {
 	bool target_fault;
 	char where[NODE_NAME_MAX + 1]; /* node's name */
 	uint64_t freeze_us, total_us, bytes;
-	json_t *refusals; /* dry run: an array as json_refusal() makes them, else NULL; borrowed */
+	json_t *refusals; /* dry run: an array as json_refusal() makes them, else nullptr; borrowed */
 };
 
 enum move_cause {
@@ -46,8 +46,8 @@ typedef void (*move_fn)(struct node *n, void *arg, const struct move_result *r);
 
 /*
  * Moves the process to the node `to` ("" or this node's name: home; or HOST_DISK). fn is called exactly once, perhaps
- * before this returns, perhaps never for a node that is freed. NULL with e when it is refused at once; fn is then not
- * called.
+ * before this returns, perhaps never for a node that is freed. nullptr with e when it is refused at once; fn is then
+ * not called.
  */
 struct move *move_start(struct node *n, struct tracked *t, const char *to, bool dry_run, enum move_cause cause,
 			move_fn fn, void *arg, struct err *e);

@@ -37,7 +37,7 @@ struct roster {
 	size_t most; /* with so many it is time to leave out those that have ended */
 	json_t *awaited; /* those of an earlier daemon that have not greeted yet */
 	struct loop_watch *late;
-	struct loop_watch *save; /* NULL: the state directory has the list, or takes no file */
+	struct loop_watch *save; /* nullptr: the state directory has the list, or takes no file */
 };
 
 struct roster *roster_new(void)
@@ -167,24 +167,24 @@ bool roster_is_like_shepherd(pid_t pid)
 	return pid > 0 && proc_read_stat(pid, &st) == 0 && strcmp(st.comm, SHEPHERD_COMM) == 0 &&
 	       proc_read_uids(pid, uids, gids) == 0 && uids[1] != 0 && has_our_users(pid) &&
 	       proc_read_status(pid, "CapEff", rights, sizeof(rights)) == 0 &&
-	       (strtoull(rights, NULL, 16) & needed) == needed;
+	       (strtoull(rights, nullptr, 16) & needed) == needed;
 }
 
 /* What /proc shows would not do alone: who connects may execute a program with capabilities afterwards. */
 void roster_signalled(struct node *n, pid_t sender)
 {
-	if (roster_check(n, sender, NULL) < 0 && roster_is_like_shepherd(sender))
+	if (roster_check(n, sender, nullptr) < 0 && roster_is_like_shepherd(sender))
 		note_process(n, sender, "", "");
 }
 
 static void load_list(struct node *n)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char path[300];
 
 	(void)snprintf(path, sizeof(path), "%s/" FILE_NAME, n->cfg.state_dir);
 	json_decref(n->roster->list);
-	n->roster->list = file_read_all(path, 1 << 20, &text, NULL) == 0 ? json_loads(text, 0, NULL) : NULL;
+	n->roster->list = file_read_all(path, 1 << 20, &text, nullptr) == 0 ? json_loads(text, 0, nullptr) : nullptr;
 	if (!json_is_array(n->roster->list)) {
 		json_decref(n->roster->list);
 		n->roster->list = json_array();
@@ -236,7 +236,7 @@ static bool is_listed(const json_t *list, const json_t *entry)
 /* Either file may be the older one. */
 static void add_from_copy(struct node *n)
 {
-	json_t *copy = json_loadfd(n->roster->copy, JSON_DISABLE_EOF_CHECK, NULL), *v;
+	json_t *copy = json_loadfd(n->roster->copy, JSON_DISABLE_EOF_CHECK, nullptr), *v;
 	size_t i;
 
 	json_array_foreach(copy, i, v)
@@ -257,7 +257,7 @@ static void on_return_late(void *arg)
 {
 	struct node *n = arg;
 
-	n->roster->late = NULL;
+	n->roster->late = nullptr;
 	log_info("%zu helpers of the previous daemon are not back yet", json_array_size(n->roster->awaited));
 	end_awaiting(n);
 }

@@ -9,7 +9,7 @@
 struct helper;
 struct node;
 
-struct roster *roster_new(void); /* NULL: out of memory */
+struct roster *roster_new(void); /* nullptr: out of memory */
 int roster_open_copy(struct node *n, struct err *e) _must_check_; /* before the daemon gives up root */
 void roster_open(struct node *n); /* reads the previous daemon's; clients wait until its helpers are back */
 void roster_close(struct node *n);

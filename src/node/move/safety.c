@@ -49,20 +49,20 @@ void safety_json(const struct tracked *t, json_t *to)
 static struct request *take_request(struct safety *s)
 {
 	loop_remove(take_ptr(s->deadline));
-	s->waits->gone = NULL;
+	s->waits->gone = nullptr;
 	return take_ptr(s->waits);
 }
 
 static void on_client_gone(struct request *req, void *arg)
 {
-	req_reply(take_request(arg), NULL);
+	req_reply(take_request(arg), nullptr);
 }
 
 static void on_timeout(void *arg)
 {
 	struct safety *s = arg;
 
-	s->deadline = NULL;
+	s->deadline = nullptr;
 	req_refuse(take_request(s), REASON_TIMEOUT,
 		   "it has no checkpoint yet: its host is silent, or it is in the midst of a move or a call. The order "
 		   "stands");
@@ -70,7 +70,7 @@ static void on_timeout(void *arg)
 
 void safety_order(struct tracked *t, struct request *req)
 {
-	struct safety *s = t->host[0] && t->shepherd ? &t->shepherd->safety : NULL;
+	struct safety *s = t->host[0] && t->shepherd ? &t->shepherd->safety : nullptr;
 	uint64_t ns = ORDER_NS + move_memory_bytes(t) / MOVE_LEAST_BYTES_PER_MS * NSEC_PER_MSEC;
 
 	if (!s) {
@@ -105,7 +105,7 @@ void safety_heard(struct helper *h, const struct wire_helper_safety *m)
 	if (m->answers && s->waits)
 		req_reply(take_request(s),
 			  json_pack("{s:I, s:b, s:I, s:o*}", "pid", (json_int_t)h->pid, "safe", s->safe || frozen,
-				    "bytes", (json_int_t)s->bytes, "why", s->why[0] ? json_text(s->why) : NULL));
+				    "bytes", (json_int_t)s->bytes, "why", s->why[0] ? json_text(s->why) : nullptr));
 }
 
 static void send_turn(struct helper *h)
@@ -119,7 +119,7 @@ void safety_due(struct helper *h, bool is_due)
 	struct policy_event ev = {
 	    .type = POLICY_EV_CHECKPOINT, .now_ns = clock_mono_ns(), .checkpoint = {h->pid, is_due}};
 
-	if (policy_event(h->node, &ev, NULL) < 0 && is_due) /* The planner has no room for another task. */
+	if (policy_event(h->node, &ev, nullptr) < 0 && is_due) /* The planner has no room for another task. */
 		send_turn(h);
 }
 

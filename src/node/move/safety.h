@@ -23,7 +23,7 @@ struct safety { /* a shepherd's */
 	bool safe;
 	uint64_t taken_ns, bytes, next_ns; /* as in HELPER_SAFETY */
 	char why[ERR_TEXT_MAX];
-	struct request *waits; /* for a checkpoint; NULL: nobody does */
+	struct request *waits; /* for a checkpoint; nullptr: nobody does */
 	struct loop_watch *deadline;
 };
 

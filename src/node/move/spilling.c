@@ -36,7 +36,7 @@ static void order_keeper(struct helper *h, int64_t pid, uint64_t most)
 
 bool spilling_ends_keeper(struct tracked *t)
 {
-	struct tracked *owner = t->keeps_for ? tracked_find(t->node, t->keeps_for) : NULL;
+	struct tracked *owner = t->keeps_for ? tracked_find(t->node, t->keeps_for) : nullptr;
 
 	if (owner && owner->shepherd)
 		order_keeper(owner->shepherd, t->pid, 0);
@@ -51,34 +51,34 @@ static void on_keeper_moved(struct node *n, void *arg, const struct move_result 
 		(void)spilling_ends_keeper(k);
 }
 
-/* A shepherd is its user's, who may name only a process of their own. NULL: it has no host yet, or no longer. */
+/* A shepherd is its user's, who may name only a process of their own. nullptr: it has no host yet, or no longer. */
 static struct tracked *look_after(struct tracked *t, const struct wire_keeper_state *state)
 {
-	struct tracked *k = state->pid <= INT32_MAX ? tracked_get(t->node, (pid_t)state->pid, NULL) : NULL;
+	struct tracked *k = state->pid <= INT32_MAX ? tracked_get(t->node, (pid_t)state->pid, nullptr) : nullptr;
 	char to[NODE_NAME_MAX + 1];
 	bool is_new;
 
 	if (!k || k->ruid != t->ruid) {
 		order_keeper(t->shepherd, state->pid, 0);
-		return NULL;
+		return nullptr;
 	}
 	is_new = !k->keeps_for;
 	k->keeps_for = t->pid;
 	k->protection = (struct protection){.has_share = true};
 	k->treat = TREAT_ALONE;
 	if (tracked_has_host(k) || k->move)
-		return k->move ? NULL : k;
+		return k->move ? nullptr : k;
 	if (!is_new || !policy_spill_host(t->node->policy, t->host, to) ||
-	    !move_start(t->node, k, to, false, MOVE_KEEPER, on_keeper_moved, (void *)(intptr_t)k->pid, NULL))
+	    !move_start(t->node, k, to, false, MOVE_KEEPER, on_keeper_moved, (void *)(intptr_t)k->pid, nullptr))
 		(void)spilling_ends_keeper(k);
-	return NULL;
+	return nullptr;
 }
 
 static void spread_store(struct tracked *t)
 {
 	struct spilling *s = &t->shepherd->spilling;
 	uint64_t placed = 0, share;
-	const struct wire_keeper_state *there = NULL;
+	const struct wire_keeper_state *there = nullptr;
 	char to[NODE_NAME_MAX + 1];
 	bool settled = true;
 
@@ -133,7 +133,7 @@ static json_t *place_json(const char *node, uint64_t bytes)
 
 void spilling_json(const struct tracked *t, json_t *to)
 {
-	const struct spilling *s = spilling_is_on(t) ? &t->shepherd->spilling : NULL;
+	const struct spilling *s = spilling_is_on(t) ? &t->shepherd->spilling : nullptr;
 	json_t *places;
 	uint64_t kept = 0;
 

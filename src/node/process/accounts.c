@@ -56,7 +56,7 @@ static void add_share(struct shares *all, const char *name, unsigned reason, uin
 	while (s < all->v + all->n && (s->reason != reason || strcmp(s->name, name) != 0))
 		s++;
 	if (s == all->v + all->n) {
-		s = all->n < SHARES_MOST ? reallocarray(all->v, all->n + 1, sizeof(*s)) : NULL;
+		s = all->n < SHARES_MOST ? reallocarray(all->v, all->n + 1, sizeof(*s)) : nullptr;
 		if (!s)
 			return;
 		all->v = s;
@@ -89,8 +89,8 @@ void accounts_open(struct tracked *root)
 
 static void charge_home(struct node *n, struct tracked *t, void *arg)
 {
-	const struct sample_proc *p = t->family ? sampler_find(&n->sampler, t->pid) : NULL;
-	struct account *a = p && p->cpu_us > t->charged.home_us ? *find(n, t->family) : NULL;
+	const struct sample_proc *p = t->family ? sampler_find(&n->sampler, t->pid) : nullptr;
+	struct account *a = p && p->cpu_us > t->charged.home_us ? *find(n, t->family) : nullptr;
 
 	if (!a)
 		return;
@@ -103,12 +103,12 @@ static void charge_home(struct node *n, struct tracked *t, void *arg)
 void accounts_second(struct node *n)
 {
 	if (n->accounts)
-		tracked_each(n, charge_home, NULL);
+		tracked_each(n, charge_home, nullptr);
 }
 
 void accounts_away(struct tracked *t, uint64_t us)
 {
-	struct account *a = t->family ? *find(t->node, t->family) : NULL;
+	struct account *a = t->family ? *find(t->node, t->family) : nullptr;
 
 	if (a && tracked_has_host(t))
 		memcpy(t->charged.host, t->host, sizeof(t->host));
@@ -196,7 +196,7 @@ static void forget(struct account **p)
 json_t *accounts_close(struct node *n, pid_t root)
 {
 	struct account **p = find(n, root);
-	json_t *report = *p ? report_of(n, *p) : NULL;
+	json_t *report = *p ? report_of(n, *p) : nullptr;
 
 	if (*p)
 		forget(p);

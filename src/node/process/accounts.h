@@ -23,7 +23,7 @@ struct charged { /* of one process */
 void accounts_open(struct tracked *root);
 void accounts_second(struct node *n); /* after each sample */
 void accounts_away(struct tracked *t, uint64_t us); /* with all figures of its host: it has used so much more */
-/* At the end of a root: the field "report" of its last event, or NULL if it has no account. */
+/* At the end of a root: the field "report" of its last event, or nullptr if it has no account. */
 json_t *accounts_close(struct node *n, pid_t root);
 /* Adds the sentences and sums to an event's report, which the history does not store. */
 void accounts_explain(json_t *event);

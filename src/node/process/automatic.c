@@ -123,7 +123,7 @@ static const char *const residents[] = {
 };
 
 struct choices {
-	json_t *users; /* NULL: nobody has chosen */
+	json_t *users; /* nullptr: nobody has chosen */
 	struct answer {
 		uid_t uid;
 		bool on;
@@ -145,16 +145,16 @@ struct choices *automatic_new(void)
 
 int automatic_load(struct node *n, struct err *e)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char path[300];
 	json_t *doc;
 	int r;
 
 	choices_path(n, path, sizeof(path));
-	r = file_read_all(path, FILE_MAX, &text, NULL);
+	r = file_read_all(path, FILE_MAX, &text, nullptr);
 	if (r < 0)
 		return r == -ENOENT ? 0 : err_set(e, r, "%s cannot be read: %s", path, strerror(-r));
-	doc = json_loads(text, 0, NULL);
+	doc = json_loads(text, 0, nullptr);
 	if (json_get_int(doc, "format", 0) == FORMAT && json_is_object(json_object_get(doc, "users")))
 		n->choices->users = json_incref(json_object_get(doc, "users"));
 	json_decref(doc);
@@ -181,7 +181,7 @@ static int save_choices(const struct node *n, json_t *users)
 	return text ? file_write_atomic(path, text, strlen(text), 0600) : -ENOMEM;
 }
 
-/* NULL: the user has not chosen. */
+/* nullptr: the user has not chosen. */
 static const json_t *choice_of(const struct node *n, uid_t uid)
 {
 	char key[16];
@@ -205,7 +205,7 @@ static bool setting_names(const struct node *n, uid_t uid)
 	struct user user;
 
 	return *n->settings.programs_auto.text && !is_system_account(uid) && user_by_uid(uid, &user, &e) == 0 &&
-	       words_match_user(&n->settings.programs_auto, user.name, is_member, NULL);
+	       words_match_user(&n->settings.programs_auto, user.name, is_member, nullptr);
 }
 
 static bool is_on(const struct node *n, uid_t uid)
@@ -298,7 +298,7 @@ static void take(struct node *n, struct sample_proc *p)
 	if (sample_is_unmovable(p->comm) || is_resident(p->comm) || proc_read_uids(p->pid, uids, gids) < 0 ||
 	    !is_on(n, uids[0]))
 		return;
-	t = tracked_get(n, p->pid, NULL);
+	t = tracked_get(n, p->pid, nullptr);
 	if (!t || t->family)
 		return;
 	t->family = p->family = t->pid;
@@ -323,7 +323,7 @@ void automatic_second(struct node *n)
 {
 	bool wanted = *n->settings.programs_auto.text || json_object_size(n->choices->users);
 
-	tracked_each(n, check_wanted, NULL);
+	tracked_each(n, check_wanted, nullptr);
 	for (size_t i = 0; wanted && i < n->sampler.n_procs; i++) {
 		struct sample_proc *p = &n->sampler.procs[i];
 

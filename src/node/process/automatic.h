@@ -21,7 +21,7 @@ struct automatic_state { /* of one user */
 	bool chosen; /* by the user; else the setting decides */
 };
 
-struct choices *automatic_new(void); /* NULL: out of memory */
+struct choices *automatic_new(void); /* nullptr: out of memory */
 int automatic_load(struct node *n, struct err *e) _must_check_; /* what users have chosen */
 struct automatic_state automatic_state_of(const struct node *n, uid_t uid);
 int automatic_choose(struct node *n, uid_t uid, struct automatic_state to) _must_check_; /* -errno: not stored */

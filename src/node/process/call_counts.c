@@ -67,7 +67,7 @@ void call_counts_keep(struct tracked *t)
 {
 	struct call_count all[SERVED_CALLS];
 	size_t n = sum_counts(t, all);
-	struct call_count *v = n ? reallocarray(t->call_counts.v, n, sizeof(*v)) : NULL;
+	struct call_count *v = n ? reallocarray(t->call_counts.v, n, sizeof(*v)) : nullptr;
 
 	if (!v)
 		return;

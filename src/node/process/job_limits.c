@@ -53,7 +53,7 @@ static struct guests limited_guests(struct node *n)
 	struct guests g = {0};
 
 	tracked_each(n, gather_limits, &g);
-	g = (struct guests){.v = g.n ? calloc(g.n, sizeof(struct tracked *)) : NULL};
+	g = (struct guests){.v = g.n ? calloc(g.n, sizeof(struct tracked *)) : nullptr};
 	if (!g.v)
 		return g;
 	tracked_each(n, gather_limits, &g);
@@ -71,7 +71,7 @@ static void tell_limits(struct peer *p, const struct job *j, uint32_t part)
 	struct wire_peer_job w = {.job = wire_str(j->name), .cpu_milli = part};
 
 	if (p)
-		(void)!peer_send(p, NODE_FRAME(p->node, peer_job, &w), NULL);
+		(void)!peer_send(p, NODE_FRAME(p->node, peer_job, &w), nullptr);
 }
 
 void job_limits_offer(struct tracked *t, const struct peer *p, struct wire_peer_offer *offer)
@@ -179,7 +179,7 @@ void job_limits_second(struct node *n)
 {
 	struct guests g;
 
-	tracked_each(n, look_again, NULL);
+	tracked_each(n, look_again, nullptr);
 	g = limited_guests(n);
 	for (size_t first = 0, end; first < g.n; first = end) {
 		for (end = first + 1; end < g.n && strcmp(g.v[end]->job.name, g.v[first]->job.name) == 0;)

@@ -70,7 +70,7 @@ bool looks_begin(struct node *n, uid_t uid, bool all)
 
 		batch_ns = b.now;
 		tracked_note_confined(t, tracked_confined(t)); /* also a look that fails is not repeated at once */
-		(void)move_start(n, t, n->name, true, MOVE_BY_HAND, looked, (void *)(intptr_t)t->pid, NULL);
+		(void)move_start(n, t, n->name, true, MOVE_BY_HAND, looked, (void *)(intptr_t)t->pid, nullptr);
 	}
 	for (const struct move *m = n->moves; m && b.now < batch_ns + WAIT_NS; m = m->next)
 		if (m->fn == looked)

@@ -10,6 +10,6 @@ struct tracked;
 
 /* Begins the looks that are due at that user's processes, or at all. True: their results are worth waiting for. */
 bool looks_begin(struct node *n, uid_t uid, bool all);
-bool look_is_under_way(const struct tracked *t); /* t may be NULL. An order for the process waits for its end */
+bool look_is_under_way(const struct tracked *t); /* t may be nullptr. An order for the process waits for its end */
 
 #endif

@@ -75,7 +75,7 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 	struct tracked *t = calloc(1, sizeof(*t)), **b = bucket_of(n, pid);
 
 	if (!t)
-		return NULL;
+		return nullptr;
 	*t = (struct tracked){.next = *b,
 			      .pid = pid,
 			      .start_time = start_time,
@@ -127,7 +127,7 @@ struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e)
 	struct proc_stat st;
 
 	if (process_read_named(n, pid, &st, e) < 0)
-		return NULL;
+		return nullptr;
 	if (t && t->start_time == st.start_time)
 		return t;
 	if (t)
@@ -297,16 +297,16 @@ uint64_t family_mark_of(const struct tracked *root)
 
 static const struct tracked *find_ancestor(const struct tracked *t)
 {
-	const struct tracked *above = NULL;
+	const struct tracked *above = nullptr;
 	struct proc_stat st;
 	int depth = 0;
 
 	if (proc_read_stat(t->pid, &st) < 0)
-		return NULL;
+		return nullptr;
 	while (!(above && above->family) && st.ppid > 1 && depth++ < ANCESTORS_MOST &&
 	       proc_read_stat(st.ppid, &st) == 0) {
 		above = tracked_find(t->node, st.pid);
-		above = above && above->start_time == st.start_time ? above : NULL;
+		above = above && above->start_time == st.start_time ? above : nullptr;
 	}
 	return above;
 }
@@ -320,7 +320,7 @@ pid_t family_above(const struct tracked *t)
 
 void family_find(struct tracked *t)
 {
-	const struct tracked *above = t->family ? NULL : find_ancestor(t);
+	const struct tracked *above = t->family ? nullptr : find_ancestor(t);
 	struct family_mark mark;
 
 	if (t->family)
@@ -333,7 +333,7 @@ void family_find(struct tracked *t)
 
 struct tracked *family_child(struct tracked *above, pid_t pid)
 {
-	struct tracked *t = passes_family(above, NULL) ? tracked_get(above->node, pid, NULL) : NULL;
+	struct tracked *t = passes_family(above, nullptr) ? tracked_get(above->node, pid, nullptr) : nullptr;
 
 	if (t)
 		join_family(t, above);
@@ -397,7 +397,7 @@ static void adopt_marked(struct node *n, struct sample_proc *p)
 	p->mark_read = true;
 	if (sample_is_unmovable(p->comm) || !family_mark_read(p->pid, &mark) || is_nested(p->pid))
 		return;
-	t = tracked_get(n, p->pid, NULL);
+	t = tracked_get(n, p->pid, nullptr);
 	if (!t || t->family)
 		return;
 	join_marked(t, &mark);
@@ -407,8 +407,8 @@ static void adopt_marked(struct node *n, struct sample_proc *p)
 /* A caller of Register need not take a mark. Its orphans are found as long as they stay in its process group. */
 static void adopt_orphan(struct node *n, const struct sample_proc *p)
 {
-	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? NULL : tracked_find(n, p->pgrp);
-	struct tracked *t = leader ? tracked_find(n, p->pid) : NULL;
+	struct tracked *leader = p->measured || p->godwit || p->pgrp == p->pid ? nullptr : tracked_find(n, p->pgrp);
+	struct tracked *t = leader ? tracked_find(n, p->pid) : nullptr;
 	struct family_mark mark;
 
 	if (!leader || !leader->family || leader->shares_group || (t && t->family) ||
@@ -506,7 +506,7 @@ void families_step(struct node *n)
 
 	for (i = 0; i < n->sampler.n_procs; i++) /* while a leader that has just ended is still known */
 		adopt_orphan(n, &n->sampler.procs[i]);
-	tracked_each(n, refresh_process, NULL);
+	tracked_each(n, refresh_process, nullptr);
 	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
 	do {
 		changed = false;
@@ -543,8 +543,8 @@ void family_take_leader(struct tracked *root)
 {
 	struct proc_stat st;
 	struct tracked *leader = proc_read_stat(root->pid, &st) == 0 && st.pgrp == st.ppid
-				     ? tracked_get(root->node, st.ppid, NULL)
-				     : NULL;
+				     ? tracked_get(root->node, st.ppid, nullptr)
+				     : nullptr;
 
 	if (!leader || leader->ruid != root->ruid)
 		return;
@@ -609,7 +609,7 @@ static void save_one(struct node *n, struct tracked *t, void *arg)
 void families_save(struct node *n)
 {
 	char path[300], boot[64];
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	json_t *list, *doc;
 
 	/* A make -j changes its family all the time; what the last seconds brought is found again by the parents. */
@@ -621,7 +621,7 @@ void families_save(struct node *n)
 	tracked_each(n, save_one, list);
 	boot_id(boot, sizeof(boot));
 	doc = json_pack("{s:s, s:o}", "boot", boot, "processes", list);
-	text = doc ? json_dumps(doc, JSON_COMPACT) : NULL;
+	text = doc ? json_dumps(doc, JSON_COMPACT) : nullptr;
 	json_decref(doc);
 	families_path(n, path, sizeof(path));
 	if (text && file_write_until_boot(path, text, strlen(text), 0600) < 0)
@@ -637,7 +637,7 @@ static void load_one(struct node *n, const json_t *v)
 
 	if (pid <= 1 || proc_read_stat(pid, &st) < 0 || st.start_time != (uint64_t)json_get_int(v, "start", -1))
 		return;
-	t = tracked_get(n, pid, NULL);
+	t = tracked_get(n, pid, nullptr);
 	if (!t)
 		return;
 	t->family = (pid_t)json_get_int(v, "family", 0);
@@ -670,21 +670,21 @@ static void report_task(struct node *n, struct tracked *t, void *arg)
 
 void families_tell_planner(struct node *n)
 {
-	tracked_each(n, register_job, NULL);
-	tracked_each(n, report_task, NULL);
+	tracked_each(n, register_job, nullptr);
+	tracked_each(n, report_task, nullptr);
 }
 
 void families_load(struct node *n)
 {
 	char path[300], boot[64], saved[64] = "";
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	json_t *doc, *v;
 	size_t i;
 
 	families_path(n, path, sizeof(path));
-	if (file_read_all(path, 16 << 20, &text, NULL) < 0)
+	if (file_read_all(path, 16 << 20, &text, nullptr) < 0)
 		return;
-	doc = json_loads(text, 0, NULL);
+	doc = json_loads(text, 0, nullptr);
 	boot_id(boot, sizeof(boot));
 	json_get_text(doc, "boot", saved, sizeof(saved));
 	if (doc && !strcmp(boot, saved)) {
@@ -701,7 +701,7 @@ static void free_one(struct node *n, struct tracked *t, void *arg)
 
 void families_free(struct node *n)
 {
-	tracked_each(n, free_one, NULL);
+	tracked_each(n, free_one, nullptr);
 }
 
 void families_save_soon(struct node *n)

@@ -60,8 +60,8 @@ struct tracked {
 	uint64_t repeated_us; /* when it last went back to one */
 	enum frozen_until frozen_until; /* while it is on disk */
 	char host[NODE_NAME_MAX + 1]; /* where it computes; "": at home; HOST_DISK: nowhere */
-	struct helper *shepherd; /* NULL: none */
-	struct move *move; /* NULL: none under way */
+	struct helper *shepherd; /* nullptr: none */
+	struct move *move; /* nullptr: none under way */
 	uint64_t arrived_ns; /* at its present place */
 	unsigned there_reason; /* why it came there; as of: */
 	uint64_t there_ns;
@@ -88,20 +88,20 @@ struct tracked {
 		uint64_t ns;
 	} job_told;
 	struct policy_job request; /* of a root: what `godwit run` has asked for */
-	struct turn *turn; /* its call in the start queue; NULL: it has none */
+	struct turn *turn; /* its call in the start queue; nullptr: it has none */
 	bool was_warned; /* `godwit run` has said that the named node cannot be had */
 	bool is_paused; /* by the planner's order */
 	uint32_t offer_milli; /* the load that the planner wants in its next offer; 0: this node's own */
-	char *say; /* tty_notice.c: lines that wait; NULL: none */
+	char *say; /* tty_notice.c: lines that wait; nullptr: none */
 	uint64_t say_asked_ns;
 	struct node *node;
 };
 
 struct proc_stat;
 
-struct processes *processes_new(void); /* NULL: out of memory */
+struct processes *processes_new(void); /* nullptr: out of memory */
 struct tracked *tracked_find(const struct node *n, pid_t pid);
-/* The process's record; made when there is none. NULL with e: no such process, or no memory. */
+/* The process's record; made when there is none. nullptr with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
 /* The stat of a process that a user has named: the id of a thread is refused. */
 int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e) _must_check_;
@@ -116,7 +116,8 @@ void family_take_leader(struct tracked *root);
 void family_find(
     struct tracked *t); /* it joins that of an ancestor now, if it has none, instead of at the next sample */
 pid_t family_above(const struct tracked *t); /* that of its nearest ancestor with one; 0: there is none */
-struct tracked *family_child(struct tracked *above, pid_t pid); /* joins the family; NULL: it has ended, or no memory */
+struct tracked *family_child(struct tracked *above,
+			     pid_t pid); /* joins the family; nullptr: it has ended, or no memory */
 void tracked_comm(const struct tracked *t, char ret[static 16]); /* as it is now; t->comm is that of the last sample */
 bool tracked_ended_unseen(const struct tracked *t); /* it has come and gone since the last sample */
 void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */

@@ -68,7 +68,7 @@ int sample_parse_field(const char *text, const char *name, uint64_t *ret)
 	const char *p;
 	char *end;
 
-	for (p = text; p; p = (p = strchr(p, '\n')) ? p + 1 : NULL) {
+	for (p = text; p; p = (p = strchr(p, '\n')) ? p + 1 : nullptr) {
 		if (strncmp(p, name, n) != 0 || (p[n] != ' ' && p[n] != ':'))
 			continue;
 		p += n + 1;
@@ -208,7 +208,7 @@ void sampler_limits(struct sampler *s, uint32_t cpus_milli, uint64_t memory, uin
 void sampler_release(struct sampler *s)
 {
 	free(s->procs);
-	s->procs = NULL;
+	s->procs = nullptr;
 	s->n_procs = s->cap = 0;
 }
 
@@ -224,7 +224,7 @@ static int read_number(const char *dir, const char *name, uint64_t *ret)
 	n = file_read_small(path, text, sizeof(text));
 	if (n < 0)
 		return (int)n;
-	*ret = strncmp(text, "max", 3) ? strtoull(text, NULL, 10) : UINT64_MAX;
+	*ret = strncmp(text, "max", 3) ? strtoull(text, nullptr, 10) : UINT64_MAX;
 	return 0;
 }
 
@@ -308,7 +308,7 @@ static void prefer_guests(struct cgroup *g)
 		*g = guests;
 }
 
-/* Our group in that controller's version 1 hierarchy, or for NULL in the unified one, and all above it. */
+/* Our group in that controller's version 1 hierarchy, or for nullptr in the unified one, and all above it. */
 static void limits_upward(struct sampler *s, const char *groups, const char *controller, struct allowed_cpus *cpus)
 {
 	struct cgroup g;
@@ -336,7 +336,7 @@ static void read_limits(struct sampler *s)
 	s->cgroup_memory = UINT64_MAX;
 	limits_upward(s, groups, "memory", &cpus);
 	limits_upward(s, groups, "cpu", &cpus);
-	limits_upward(s, groups, NULL, &cpus);
+	limits_upward(s, groups, nullptr, &cpus);
 	s->cpus_milli = cpus.milli > s->cpus_kept_milli ? cpus.milli - s->cpus_kept_milli : 1;
 	s->threads = MAX((s->cpus_milli + 500) / 1000, 1U);
 	cores = sample_count_cores(CPU_DIR, &cpus.set);
@@ -357,11 +357,11 @@ static uint64_t v1_kernel_cache(const char *dir)
 uint64_t sample_without_cache(const char *dir, bool v1, uint64_t used)
 {
 	char path[640];
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	uint64_t active = 0, inactive = 0, slab = v1 ? v1_kernel_cache(dir) : 0;
 
 	(void)snprintf(path, sizeof(path), "%s/memory.stat", dir);
-	if (file_read_all(path, 64 * 1024, &text, NULL) == 0) {
+	if (file_read_all(path, 64 * 1024, &text, nullptr) == 0) {
 		(void)!sample_parse_field(text, v1 ? "total_active_file" : "active_file", &active);
 		(void)!sample_parse_field(text, v1 ? "total_inactive_file" : "inactive_file", &inactive);
 		if (!v1)
@@ -400,9 +400,9 @@ static bool is_kernel_file(const char *path)
 /* MemAvailable omits the cache of ZFS. That cache is the machine's, so it adds nothing to a container's figure. */
 static uint64_t zfs_cache(void)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 
-	if (file_read_all(ARC_STATS, 64 * 1024, &text, NULL) < 0 || !is_kernel_file("/proc/meminfo"))
+	if (file_read_all(ARC_STATS, 64 * 1024, &text, nullptr) < 0 || !is_kernel_file("/proc/meminfo"))
 		return 0;
 	return sample_parse_arc(text);
 }
@@ -454,12 +454,12 @@ int sample_parse_running(const char *text, uint32_t *ret)
 
 int sample_parse_pressure(const char *text, uint64_t *ret_us)
 {
-	const char *at = strncmp(text, "some ", 5) ? NULL : strstr(text, " total=");
+	const char *at = strncmp(text, "some ", 5) ? nullptr : strstr(text, " total=");
 
 	if (!at || !isdigit((unsigned char)at[7]))
 		return -EINVAL;
 	errno = 0;
-	*ret_us = strtoull(at + 7, NULL, 10);
+	*ret_us = strtoull(at + 7, nullptr, 10);
 	return errno ? -EINVAL : 0;
 }
 
@@ -467,7 +467,7 @@ int sample_parse_pressure(const char *text, uint64_t *ret_us)
  * others, too, and version 1 has none of its own. */
 static void sample_paging(struct sampler *s, uint64_t interval_ns)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	bool group = s->memory_dir[0] && s->cgroup_memory < UINT64_MAX;
 	uint64_t us, faults, ms = interval_ns / NSEC_PER_MSEC;
 	char path[640], small[256];
@@ -480,7 +480,7 @@ static void sample_paging(struct sampler *s, uint64_t interval_ns)
 	(void)snprintf(path, sizeof(path), group ? "%s/memory.pressure" : "/proc/pressure/memory", s->memory_dir);
 	s->no_pressure = file_read_small(path, small, sizeof(small)) <= 0 || sample_parse_pressure(small, &us) < 0;
 	(void)snprintf(path, sizeof(path), group ? "%s/memory.stat" : "/proc/vmstat", s->memory_dir);
-	if (file_read_all(path, 64 * 1024, &text, NULL) == 0)
+	if (file_read_all(path, 64 * 1024, &text, nullptr) == 0)
 		(void)!sample_parse_field(text, group && s->memory_v1 ? "total_pgmajfault" : "pgmajfault", &faults);
 	if (ms && s->stalled_us && us >= s->stalled_us)
 		s->stalled_milli = (uint32_t)(us - s->stalled_us > ms * 1000 ? 1000 : (us - s->stalled_us) / ms);
@@ -507,7 +507,7 @@ static struct sample_proc *find_among(const struct sampler *s, size_t n, pid_t p
 {
 	struct sample_proc key = {.pid = pid};
 
-	return n ? bsearch(&key, s->procs, n, sizeof(key), compare_pid) : NULL;
+	return n ? bsearch(&key, s->procs, n, sizeof(key), compare_pid) : nullptr;
 }
 
 struct sample_proc *sampler_find(const struct sampler *s, pid_t pid)
@@ -679,7 +679,7 @@ uint64_t sample_status_bytes(pid_t pid, const char *field)
 {
 	char kib[32];
 
-	return proc_read_status(pid, field, kib, sizeof(kib)) < 0 ? 0 : strtoull(kib, NULL, 10) << 10;
+	return proc_read_status(pid, field, kib, sizeof(kib)) < 0 ? 0 : strtoull(kib, nullptr, 10) << 10;
 }
 
 static int grow_table(struct sampler *s)

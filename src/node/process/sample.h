@@ -98,7 +98,7 @@ uint64_t sample_status_bytes(pid_t pid, const char *field); /* of /proc/PID/stat
 void sampler_guests(struct sampler *s, const char *dir, uint64_t used);
 /* Only looks how much memory is free now. */
 void sampler_memory(struct sampler *s);
-/* The process of that pid in the last sample, NULL: none. Valid until the next step. */
+/* The process of that pid in the last sample, nullptr: none. Valid until the next step. */
 bool sample_is_godwit(const char *comm); /* the name of the daemon or one of the helpers for moves */
 bool sample_is_unmovable(const char *comm); /* that, or of any other part of Godwit: the launcher refuses them */
 struct sample_proc *sampler_find(const struct sampler *s, pid_t pid);

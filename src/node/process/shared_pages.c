@@ -49,7 +49,7 @@ uint64_t shared_pages_with_parent(const struct tracked *t)
 /* With its parent, or with a child of its first thread. */
 static uint64_t shared_by(const struct tracked *t)
 {
-	_cleanup_fclose_ FILE *children = NULL;
+	_cleanup_fclose_ FILE *children = nullptr;
 	struct proc_stat st, child;
 	uint64_t most;
 

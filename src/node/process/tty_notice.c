@@ -81,11 +81,11 @@ static void deliver_letter(void *arg)
 	_cleanup_free_ struct letter *l = arg;
 	/* A script often ends with its child, whereas a session's leader lasts as long as the terminal. */
 	const pid_t near[] = {l->to.pid, has_terminal(l->to.session) ? l->to.session : 0, l->to.parent};
-	struct tracked *t = NULL;
+	struct tracked *t = nullptr;
 
 	for (size_t i = 0; !t && i < ARRAY_SIZE(near); i++)
 		if (can_pass_on(near[i], l->to.session))
-			t = tracked_get(l->node, near[i], NULL);
+			t = tracked_get(l->node, near[i], nullptr);
 	if (t)
 		tty_notice_line(t, "%s", l->text);
 }
@@ -114,7 +114,7 @@ void tty_notice_ask(struct tracked *t)
 	if (!t->say || t->shepherd || t->move)
 		return;
 	t->say_asked_ns = clock_mono_ns();
-	(void)launch_shepherd(t->node, t->pid, on_launched, NULL, &e);
+	(void)launch_shepherd(t->node, t->pid, on_launched, nullptr, &e);
 }
 
 /* At home a shepherd ends after one line, and tty_notice_ask() gets the next. */

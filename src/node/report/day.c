@@ -43,7 +43,7 @@ static struct day_node *node_get(struct day *d, const char *name)
 		return node;
 	node = calloc(1, sizeof(*node));
 	if (!node)
-		return NULL;
+		return nullptr;
 	(void)snprintf(node->name, sizeof(node->name), "%s", name);
 	node->next = d->nodes;
 	d->nodes = node;
@@ -94,7 +94,7 @@ bool day_at(struct day *d, int64_t now_s)
 void day_add(struct day *d, const char *name, uint32_t cpus, uint64_t programs, uint32_t memory)
 {
 	struct day_node *node = node_get(d, name);
-	struct point *p = node ? point_of(node, d->last) : NULL;
+	struct point *p = node ? point_of(node, d->last) : nullptr;
 
 	if (!p)
 		return;
@@ -139,7 +139,7 @@ static void take_up(struct day *d, const json_t *told)
 	struct day_node *node;
 
 	json_get_text(told, "name", name, sizeof(name));
-	node = *name && cpus > 0 && cpus < 1e6 ? node_get(d, name) : NULL;
+	node = *name && cpus > 0 && cpus < 1e6 ? node_get(d, name) : nullptr;
 	if (!node || json_array_size(programs) != DAY_POINTS || json_array_size(memory) != DAY_POINTS)
 		return;
 	node->cpus = (uint32_t)(cpus * 1000);
@@ -172,7 +172,7 @@ struct day *day_new(const json_t *before, int64_t now_s)
 	size_t i;
 
 	if (!d)
-		return NULL;
+		return nullptr;
 	d->last = time > DAY_POINTS * DAY_POINT_S ? time / DAY_POINT_S : now_s / DAY_POINT_S;
 	json_array_foreach(json_object_get(before, "nodes"), i, node) take_up(d, node);
 	(void)day_at(d, now_s);

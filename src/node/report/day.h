@@ -14,9 +14,9 @@
 
 struct day;
 
-/* One that goes on where the text of day_json() ends, if it can be read; NULL: none. NULL: out of memory. */
+/* One that goes on where the text of day_json() ends, if it can be read; nullptr: none. nullptr: out of memory. */
 struct day *day_new(const json_t *before, int64_t now_s);
-void day_free(struct day *d); /* NULL is legal */
+void day_free(struct day *d); /* nullptr is legal */
 
 /* True when a point has just been finished. To be called before day_add() at that time. */
 bool day_at(struct day *d, int64_t now_s);

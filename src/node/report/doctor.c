@@ -48,7 +48,7 @@ static void offer_nothing(const struct doctor *d, struct peer *p)
 	cpu_features_here(&cpu);
 	o.cpu_features = (struct wire_bytes){cpu.bytes, cpu.n};
 	p->offer = (struct doctor_offer){.sent_ns = clock_mono_ns()};
-	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), NULL) == 0)
+	if (peer_send(p, NODE_FRAME(n, peer_offer, &o), nullptr) == 0)
 		p->offer.mig = o.mig;
 }
 
@@ -158,7 +158,7 @@ static void doctor_answer(struct doctor *d)
 	doctor_probe(d->node, list);
 	for (p = d->node->peers; p; p = p->next)
 		peer_finding(d, p, list);
-	req->gone = NULL;
+	req->gone = nullptr;
 	doctor_free(d);
 	req_reply(req, json_pack("{s:o}", "checks", list));
 }
@@ -169,7 +169,7 @@ static void doctor_look(void *arg)
 	uint64_t now = clock_mono_ns();
 	struct peer *p;
 
-	d->timer = NULL;
+	d->timer = nullptr;
 	for (p = d->node->peers; p; p = p->next) {
 		if (peer_connected(p) && p->reach.asked_ns < d->began_ns)
 			reach_ask(p);
@@ -189,7 +189,7 @@ static void doctor_look(void *arg)
 static void doctor_gone(struct request *req, void *arg)
 {
 	doctor_free(arg);
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 void doctor_start(struct request *req)

@@ -59,7 +59,7 @@ static const char *mend_capability(unsigned capability)
 	char bound[24];
 
 	if (has_systemd() && proc_read_status(1, "CapBnd", bound, sizeof(bound)) == 0 &&
-	    strtoull(bound, NULL, 16) >> capability & 1)
+	    strtoull(bound, nullptr, 16) >> capability & 1)
 		return "its unit withholds that, as the one of version 0.1.0 does: remove the file with "
 		       "CapabilityBoundingSet= that systemctl cat godwit-launcher shows, then systemctl daemon-reload "
 		       "&& systemctl restart godwit-launcher";
@@ -292,7 +292,7 @@ static void probe_notify(struct node *n, struct finding *f)
 		return;
 	}
 	/* A known flag with a bad filter is EFAULT, an unknown flag EINVAL; neither installs anything. */
-	r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | (1UL << 5), NULL);
+	r = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | (1UL << 5), nullptr);
 	if (r < 0 && errno == EFAULT)
 		set_finding(f, OK, "", "calls of guests can be notified, killably");
 	else
@@ -326,7 +326,7 @@ static void probe_pages(struct node *n, struct finding *f)
 		    f, OK, "",
 		    "without Linux 6.7, a guest stands still while all its memory goes home; processes with guard "
 		    "pages or sanitizers cannot come here");
-	else if (madvise(NULL, 0, MADV_GUARD_INSTALL_) < 0) /* of no bytes, it only checks the advice: madvise(2) */
+	else if (madvise(nullptr, 0, MADV_GUARD_INSTALL_) < 0) /* of no bytes, it only checks the advice: madvise(2) */
 		set_finding(f, OK, "", "without Linux 6.13, processes with guard pages cannot come here");
 	else
 		set_finding(f, OK, "", "guests can have guard pages");

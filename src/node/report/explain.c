@@ -139,8 +139,8 @@ void explain_why(const struct node *n, const struct policy_reason *r, char *buf,
 
 double explain_gain(const struct node *n, const struct tracked *t, const char *from, const char *to)
 {
-	const struct sample_proc *p = t->host[0] ? NULL : sampler_find(&n->sampler, t->pid);
-	const struct helper *h = t->host[0] ? t->shepherd : NULL;
+	const struct sample_proc *p = t->host[0] ? nullptr : sampler_find(&n->sampler, t->pid);
+	const struct helper *h = t->host[0] ? t->shepherd : nullptr;
 	uint32_t cpu = p ? p->cpu_milli : h ? h->cpu_milli : 0, demand = p ? p->load_milli : cpu;
 
 	if (!demand) /* what does not compute gets no faster */
@@ -283,7 +283,7 @@ static unsigned why_away(const struct node *n, struct tracked *t)
 
 		if (line->pid != t->pid || line->start != t->start_time)
 			continue;
-		event = json_loadb(line->text, line->len, 0, NULL);
+		event = json_loadb(line->text, line->len, 0, nullptr);
 		json_get_text(event, "event", what, sizeof(what));
 		json_get_text(event, "reason", reason, sizeof(reason));
 		json_decref(event);
@@ -387,9 +387,9 @@ void explain_second(struct node *n)
 {
 	for (size_t i = 0; i < n->sampler.n_procs; i++) {
 		struct sample_proc *p = &n->sampler.procs[i];
-		const struct tracked *t = p->godwit || p->kernel ? NULL : tracked_find(n, p->pid);
+		const struct tracked *t = p->godwit || p->kernel ? nullptr : tracked_find(n, p->pid);
 		struct helper *h = t || !p->load_milli || p->godwit || p->kernel
-				       ? NULL
+				       ? nullptr
 				       : helper_find_guest(n, p->pid, p->ppid);
 
 		if ((t && !t->host[0]) || h)

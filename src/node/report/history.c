@@ -85,7 +85,7 @@ static int keep_line(struct history *h, struct history_line *line)
 /* A line that is no event is passed over: it is the first one, or damaged. */
 static int read_line(struct history *h, const char *p, size_t n)
 {
-	json_t *event = n <= HISTORY_LINE_MAX ? json_loadb(p, n, JSON_REJECT_DUPLICATES, NULL) : NULL;
+	json_t *event = n <= HISTORY_LINE_MAX ? json_loadb(p, n, JSON_REJECT_DUPLICATES, nullptr) : nullptr;
 	struct history_line line;
 	bool good = index_event(event, &line);
 
@@ -99,7 +99,7 @@ static int read_line(struct history *h, const char *p, size_t n)
 
 static int read_file(struct history *h)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	const char *p, *end;
 	size_t n;
 	int r = file_read_all(h->path, READ_MAX, &text, &n);
@@ -189,7 +189,7 @@ static bool exceeds_room(void *arg, const struct history_line *line)
 /* Until the events have at most so many bytes. */
 static void shrink_history(struct history *h, size_t room)
 {
-	_cleanup_free_ struct share *shares = h->bytes > room ? calloc(h->n, sizeof(*shares)) : NULL;
+	_cleanup_free_ struct share *shares = h->bytes > room ? calloc(h->n, sizeof(*shares)) : nullptr;
 	struct budget b = {.shares = shares};
 
 	if (!shares)
@@ -240,7 +240,7 @@ static void reopen_file(struct history *h)
 /* The file becomes what memory has. */
 static void write_anew(struct history *h, uint64_t now_us)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	size_t n;
 	int r;
 

@@ -35,7 +35,7 @@ struct history;
  * so. */
 int history_open(struct history **ret, const char *path, size_t max_bytes, uint64_t age_us,
 		 uint64_t now_us) _must_check_;
-void history_free(struct history *h); /* NULL is legal */
+void history_free(struct history *h); /* nullptr is legal */
 void history_limit(struct history *h, size_t max_bytes, uint64_t age_us, uint64_t now_us);
 
 /* Keeps file and memory within these bounds, and writes what could not be written. Others call it now and then, so that

@@ -65,9 +65,9 @@ static void on_hook_started(struct node *n, void *arg, pid_t pid, const struct e
 {
 	struct hook *h = arg;
 
-	h->launch = NULL;
+	h->launch = nullptr;
 	h->fd = e->code ? -1 : (int)syscall(SYS_pidfd_open, pid, 0);
-	h->watch = h->fd < 0 ? NULL : loop_add_fd(n->loop, h->fd, EPOLLIN, on_hook_ended, h);
+	h->watch = h->fd < 0 ? nullptr : loop_add_fd(n->loop, h->fd, EPOLLIN, on_hook_ended, h);
 	if (e->code)
 		log_some(LOG_WARN_, "%s is not called: %s", n->settings.history_run.text, e->text);
 	if (h->watch)
@@ -197,7 +197,7 @@ struct hooks *hooks_open(struct node *n)
 	struct hooks *k = calloc(1, sizeof(*k));
 
 	if (!k)
-		return NULL;
+		return nullptr;
 	k->node = n;
 	k->waiting = json_array();
 	for (size_t i = 0; i < HOOKS_MAX; i++)

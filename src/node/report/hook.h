@@ -8,7 +8,7 @@
 struct hooks;
 struct node;
 
-struct hooks *hooks_open(struct node *n); /* NULL: out of memory; the other functions accept that */
+struct hooks *hooks_open(struct node *n); /* nullptr: out of memory; the other functions accept that */
 void hooks_close(struct hooks *k);
 void hooks_go_on(struct hooks *k); /* with those that wait for the launcher */
 void hooks_call(struct hooks *k, json_t *event); /* it stays the caller's; nothing happens when no program is named */

@@ -74,7 +74,7 @@ struct life {
 	bool told; /* its shepherd has seen its end */
 	uint64_t bereft_ns; /* when its shepherd died, while it is not known whether it has outlived that; else 0 */
 	struct say_address terminal; /* then */
-	json_t *stays; /* the refusal of the move that this has cut short, which is true if it lives on; or NULL */
+	json_t *stays; /* the refusal of the move that this has cut short, which is true if it lives on; or nullptr */
 };
 
 struct follower {
@@ -118,7 +118,7 @@ static struct life *find_life(const struct node *n, pid_t pid)
 {
 	struct life *l;
 
-	for (l = n->lives ? n->lives->all : NULL; l && l->pid != pid; l = l->next)
+	for (l = n->lives ? n->lives->all : nullptr; l && l->pid != pid; l = l->next)
 		;
 	return l;
 }
@@ -187,7 +187,7 @@ static void name_it(struct life *l)
 		: file_read_small(proc_path(l->pid, "cmdline"), text, sizeof(text));
 	for (ssize_t i = 0; i + 1 < n; i++)
 		text[i] = text[i] ? text[i] : ' ';
-	command = n > 0 ? strdup(text) : NULL;
+	command = n > 0 ? strdup(text) : nullptr;
 	if (!command)
 		return;
 	free(l->command);
@@ -245,7 +245,7 @@ static void follow_user(struct life *l)
 {
 	const struct tracked *t = tracked_find(l->node, l->pid);
 	bool other = l->uid == 0 && t && t->start_time == l->start && t->ruid != 0;
-	char *user = other ? strdup(user_to_show(t->ruid).name) : NULL;
+	char *user = other ? strdup(user_to_show(t->ruid).name) : nullptr;
 
 	if (!user)
 		return;
@@ -331,7 +331,7 @@ static void note_ended(struct life *l)
 	int status = status_of(l);
 
 	if (!l->bereft_ns || (status >= 0 && !(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL))) {
-		finish_life(l, "ended", l->ended_us, status, REASON_NONE, NULL);
+		finish_life(l, "ended", l->ended_us, status, REASON_NONE, nullptr);
 		return;
 	}
 	tell_lost(l);
@@ -411,7 +411,7 @@ static bool is_traced(pid_t pid)
 {
 	char tracer[16];
 
-	return proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, NULL, 10);
+	return proc_read_status(pid, "TracerPid", tracer, sizeof(tracer)) < 0 || strtol(tracer, nullptr, 10);
 }
 
 /* A tracer that dies sends its SIGKILL before it lets go: exit_ptrace() in kernel/ptrace.c. */
@@ -483,7 +483,7 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 	struct life *l = calloc(1, sizeof(*l));
 
 	if (!l)
-		return NULL;
+		return nullptr;
 	*l = (struct life){.next = n->lives->all,
 			   .node = n,
 			   .pid = pid,
@@ -496,7 +496,7 @@ static struct life *life_new(struct node *n, pid_t pid, uint64_t start, uid_t ui
 			   .fd = (int)syscall(SYS_pidfd_open, pid, 0)};
 	(void)snprintf(l->place, sizeof(l->place), "%s", n->name);
 	/* Without a descriptor it is looked at each second. */
-	l->watch = l->fd < 0 ? NULL : loop_add_fd(n->loop, l->fd, EPOLLIN, pidfd_event, l);
+	l->watch = l->fd < 0 ? nullptr : loop_add_fd(n->loop, l->fd, EPOLLIN, pidfd_event, l);
 	if (l->fd >= 0 && !l->watch) {
 		(void)close(l->fd);
 		l->fd = -1;
@@ -510,14 +510,14 @@ static struct life *life_begin(const struct tracked *t, const char *command)
 	struct life *l = life_new(t->node, t->pid, t->start_time, t->ruid);
 
 	if (!l)
-		return NULL;
+		return nullptr;
 	l->family = t->family;
 	l->called = *command;
 	l->command = *command ? strndup(command, COMMAND_MAX) : strdup(t->comm);
 	if (l->user && l->command && l->used)
 		return l;
 	life_free(l);
-	return NULL;
+	return nullptr;
 }
 
 static void set_host(struct life *l, const char *host)
@@ -526,7 +526,7 @@ static void set_host(struct life *l, const char *host)
 	memcpy(l->host, l->place, sizeof(l->host));
 }
 
-/* Its record, made when there is none. NULL: no history, or no memory. */
+/* Its record, made when there is none. nullptr: no history, or no memory. */
 static struct life *life_of(struct tracked *t, const char *command)
 {
 	struct life *l = find_life(t->node, t->pid);
@@ -540,7 +540,7 @@ static struct life *life_of(struct tracked *t, const char *command)
 	if (l)
 		note_ended(l); /* its number is used again */
 	/* What is told of one that has ended, its last event has said. */
-	return is_running(t->pid, t->start_time) ? life_begin(t, command) : NULL;
+	return is_running(t->pid, t->start_time) ? life_begin(t, command) : nullptr;
 }
 
 void lifecycle_begun(struct tracked *t, const char *command, pid_t retry_of)
@@ -548,7 +548,7 @@ void lifecycle_begun(struct tracked *t, const char *command, pid_t retry_of)
 	const struct life *before = find_life(t->node, t->pid);
 	bool known = before && before->start == t->start_time;
 	struct life *l = life_of(t, command);
-	char *again = l && known && *command ? strndup(command, COMMAND_MAX) : NULL;
+	char *again = l && known && *command ? strndup(command, COMMAND_MAX) : nullptr;
 	json_t *event;
 
 	if (again) { /* what was begun begins something else, as with godwit run in a script */
@@ -558,7 +558,7 @@ void lifecycle_begun(struct tracked *t, const char *command, pid_t retry_of)
 	}
 	if (!l || known)
 		return;
-	event = event_of(l, "begun", now_us(), REASON_NONE, NULL);
+	event = event_of(l, "begun", now_us(), REASON_NONE, nullptr);
 	if (retry_of)
 		(void)json_object_set_new(event, "retry_of", json_integer(retry_of));
 	note_event(l, event);
@@ -592,7 +592,7 @@ uint64_t lifecycle_away_us(const struct node *n, pid_t pid, uint64_t start)
 
 void lifecycle_known(struct tracked *t)
 {
-	struct life *l = find_life(t->node, t->pid) ? NULL : life_of(t, "");
+	struct life *l = find_life(t->node, t->pid) ? nullptr : life_of(t, "");
 
 	if (l && t->host[0])
 		set_host(l, t->host);
@@ -745,14 +745,14 @@ static int compare_lives(const void *a, const void *b)
 /* Goes on with a process whose last event this is. */
 static void take_up(struct node *n, const struct history_line *line)
 {
-	json_t *event = json_loadb(line->text, line->len, 0, NULL);
+	json_t *event = json_loadb(line->text, line->len, 0, nullptr);
 	char what[16] = "", user[65] = "", command[COMMAND_MAX + 1] = "";
 	const char *node;
 	struct life *l;
 	json_t *us;
 
 	json_get_text(event, "event", what, sizeof(what));
-	l = !strcmp(what, "ended") || !strcmp(what, "lost") ? NULL : life_new(n, line->pid, line->start, line->uid);
+	l = !strcmp(what, "ended") || !strcmp(what, "lost") ? nullptr : life_new(n, line->pid, line->start, line->uid);
 	if (!l) {
 		json_decref(event);
 		return;
@@ -784,7 +784,7 @@ static void take_up_all(struct node *n)
 {
 	const struct history *h = n->lives->history;
 	size_t k = history_count(h);
-	_cleanup_free_ const struct history_line **lines = k ? calloc(k, sizeof(*lines)) : NULL;
+	_cleanup_free_ const struct history_line **lines = k ? calloc(k, sizeof(*lines)) : nullptr;
 	size_t kept = 0;
 
 	for (size_t i = 0; lines && i < k; i++) /* these may be of a process that has ended, or that we do not follow */
@@ -846,7 +846,7 @@ void lifecycle_close(struct node *n)
 
 const struct history *lifecycle_history(const struct node *n)
 {
-	return n->lives ? n->lives->history : NULL;
+	return n->lives ? n->lives->history : nullptr;
 }
 
 /* ---- who looks on --------------------------------------------------------------------------------------------- */
@@ -859,7 +859,7 @@ static void follower_gone(struct request *req, void *arg)
 		;
 	*p = f->next;
 	free(f);
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 int lifecycle_follow(struct node *n, struct request *req, pid_t pid)

@@ -33,8 +33,8 @@ void lifecycle_begun(struct tracked *t, const char *command, pid_t retry_of);
 void lifecycle_known(struct tracked *t);
 uint64_t lifecycle_away_us(const struct node *n, pid_t pid,
 			   uint64_t start); /* CPU time on hosts, also before a restart */
-/* It has come to where it is now. reason: number of reasons.def; why: NULL for its sentence there; freeze_us: how long
- * it stood still, 0: not known */
+/* It has come to where it is now. reason: number of reasons.def; why: nullptr for its sentence there; freeze_us: how
+ * long it stood still, 0: not known */
 void lifecycle_placed(struct tracked *t, unsigned reason, const char *why, uint64_t freeze_us);
 void lifecycle_refused(struct tracked *t, const char *to, const struct err *why);
 void lifecycle_paused(struct tracked *t); /* t->is_paused has changed. */
@@ -46,7 +46,7 @@ void lifecycle_shepherd_gone(const struct helper *h);
 void lifecycle_writes_lost(struct node *n, pid_t pid, uid_t uid, const char *command, const char *why);
 
 bool lifecycle_was_retried(const struct node *n, const json_t *lost); /* has `godwit run --retry` begun it again? */
-const struct history *lifecycle_history(const struct node *n); /* NULL: there is none */
+const struct history *lifecycle_history(const struct node *n); /* nullptr: there is none */
 void lifecycle_add_short(json_t *event); /* the reason in a few words, and what else the history does not store */
 /* Answers req with each event from now on that its caller may see; pid 0: of all processes. -ENOMEM */
 int lifecycle_follow(struct node *n, struct request *req, pid_t pid) _must_check_;

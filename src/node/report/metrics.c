@@ -183,12 +183,12 @@ static void write_cluster(const struct node *n, FILE *f)
 
 char *metrics_text(const struct node *n)
 {
-	char *text = NULL;
+	char *text = nullptr;
 	size_t len = 0;
 	FILE *f = open_memstream(&text, &len);
 
 	if (!f)
-		return NULL;
+		return nullptr;
 	write_head(f, "build_info", "gauge", "Version of this daemon.");
 	(void)fprintf(f, "godwit_build_info{version=\"%s\"} 1\n", GODWIT_VERSION);
 	write_moves(n, f);
@@ -198,7 +198,7 @@ char *metrics_text(const struct node *n)
 	if (fclose(f) == 0)
 		return text;
 	free(text);
-	return NULL;
+	return nullptr;
 }
 
 void method_metrics(struct request *req)

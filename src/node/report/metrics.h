@@ -20,13 +20,13 @@ struct metrics { /* since the daemon's start */
 	uint64_t freezes[METRICS_BUCKETS]; /* moves that stood still for at most so long, each counted once */
 	uint64_t freeze_us, bytes;
 	uint64_t data_calls, other_calls, brought_home;
-	struct loop_watch *watch; /* NULL: nothing is served */
+	struct loop_watch *watch; /* nullptr: nothing is served */
 	int fd; /* of godwit-metrics */
 };
 
 void metrics_moved(struct node *n, const struct move_result *r); /* a move that was made */
 void metrics_calls(struct helper *h); /* a shepherd has told new counts */
-char *metrics_text(const struct node *n); /* the caller's; NULL: out of memory */
+char *metrics_text(const struct node *n); /* the caller's; nullptr: out of memory */
 
 /* metrics_server.c: has them served where the configuration says, before the daemon enters its filter. A failure is
  * logged. */

@@ -76,7 +76,7 @@ int main(void)
 		log_error("%s", e.text);
 		return 1;
 	}
-	r = http_serve(STDOUT_FILENO, STDIN_FILENO, serve, NULL);
+	r = http_serve(STDOUT_FILENO, STDIN_FILENO, serve, nullptr);
 	if (r < 0)
 		log_error("no more connections can be taken: %s", strerror(-r));
 	return r < 0;

@@ -17,7 +17,7 @@
 
 static void on_asked(void *arg, int fd, uint32_t events)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	_cleanup_close_ int to = -1;
 	char byte;
 
@@ -54,7 +54,7 @@ void metrics_open(struct node *n)
 		return;
 	listener = listen_at(at, &e);
 	if (listener >= 0)
-		fd = helper_program_start((const char *[]){"godwit-metrics", NULL}, listener, &e);
+		fd = helper_program_start((const char *[]){"godwit-metrics", nullptr}, listener, &e);
 	if (fd >= 0)
 		n->metrics->watch = loop_add_fd(n->loop, fd, EPOLLIN, on_asked, n);
 	if (!n->metrics->watch) {

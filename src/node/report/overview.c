@@ -47,10 +47,10 @@ struct told { /* by another node */
 	struct told *next;
 	struct view *view;
 	char name[NODE_NAME_MAX + 1];
-	struct question *question; /* NULL: it has answered, or cannot be asked */
-	json_t *processes; /* as it said last; NULL: never */
-	json_t *event; /* of its own processes, the newest that is worth a sentence; null or NULL: none */
-	json_t *lately; /* as recent_events() of that node has said; NULL: it has not */
+	struct question *question; /* nullptr: it has answered, or cannot be asked */
+	json_t *processes; /* as it said last; nullptr: never */
+	json_t *event; /* of its own processes, the newest that is worth a sentence; null or nullptr: none */
+	json_t *lately; /* as recent_events() of that node has said; nullptr: it has not */
 	uint64_t answered_ns;
 	bool waited; /* this round waits for it */
 	bool late; /* it has missed the last round */
@@ -66,8 +66,8 @@ struct view { /* of one user */
 	struct request *waiting[WAITING_MAX];
 	unsigned n_waiting;
 	unsigned open; /* nodes that this round waits for */
-	struct loop_watch *round; /* its end; NULL: there is none */
-	json_t *reply; /* the last one; NULL: none */
+	struct loop_watch *round; /* its end; nullptr: there is none */
+	json_t *reply; /* the last one; nullptr: none */
 	uint64_t fresh_ns; /* it serves until then */
 	uint64_t used_ns;
 };
@@ -148,7 +148,7 @@ static json_t *last_event(const struct node *n, const struct seer *seer)
 			break;
 		if (line->uid != seer->uid || (json_is_object(best) && !strstr(line->text, "\"lost\"")))
 			continue;
-		event = json_loadb(line->text, line->len, 0, NULL);
+		event = json_loadb(line->text, line->len, 0, nullptr);
 		if (is_worth(event) && weight_of(event) > weight_of(best) && !lifecycle_was_retried(n, event)) {
 			json_decref(best);
 			best = event;
@@ -177,7 +177,7 @@ static json_t *recent_events(const struct node *n, const struct seer *seer)
 		if (line->uid != seer->uid ||
 		    !(strstr(line->text, "\"lost\"") || (ago_us <= LATELY_US && strstr(line->text, "\"from\""))))
 			continue;
-		event = json_loadb(line->text, line->len, 0, NULL);
+		event = json_loadb(line->text, line->len, 0, nullptr);
 		json_get_text(event, "event", what, sizeof(what));
 		(void)snprintf(pid, sizeof(pid), "%d", line->pid);
 		if (ago_us <= LATELY_US && (!strcmp(what, "moved") || !strcmp(what, "home")))
@@ -206,7 +206,7 @@ json_t *overview_told(struct node *n, const json_t *params, struct err *e)
 	json_get_text(params, "user", seer.user, sizeof(seer.user));
 	r = user_by_name(seer.user, &user, e);
 	if (r == -EAGAIN)
-		return NULL;
+		return nullptr;
 	if (r < 0 || user.uid != seer.uid)
 		seer.uid = (uid_t)-1;
 	list = own_processes(n, &seer);
@@ -237,7 +237,7 @@ static struct told *told_get(struct view *v, const char *name)
 		return t;
 	t = calloc(1, sizeof(*t));
 	if (!t)
-		return NULL;
+		return nullptr;
 	*t = (struct told){.next = v->nodes, .view = v};
 	(void)snprintf(t->name, sizeof(t->name), "%s", name);
 	v->nodes = t;
@@ -292,7 +292,7 @@ static void measured_there(json_t *row, const json_t *guests)
 /* Calls fn for the list of each node, this one first. */
 static void each_list(struct view *v, json_t *own, void (*fn)(json_t *list, const struct told *t, void *arg), void *arg)
 {
-	fn(own, NULL, arg);
+	fn(own, nullptr, arg);
 	for (struct told *t = v->nodes; t; t = t->next)
 		if (t->processes)
 			fn(t->processes, t, arg);
@@ -466,8 +466,8 @@ static void answer_all(struct view *v)
 	while (v->n_waiting) {
 		struct request *req = v->waiting[--v->n_waiting];
 
-		req->gone = NULL;
-		req_reply(req, v->reply ? json_incref(v->reply) : NULL);
+		req->gone = nullptr;
+		req_reply(req, v->reply ? json_incref(v->reply) : nullptr);
 	}
 }
 
@@ -491,7 +491,7 @@ static void round_over(void *arg)
 {
 	struct view *v = arg;
 
-	v->round = NULL;
+	v->round = nullptr;
 	round_end(v);
 }
 
@@ -501,7 +501,7 @@ static void told_answer(struct node *n, void *arg, json_t *answer, const struct 
 	struct view *v = t->view;
 	json_t *list = json_object_get(answer, "processes");
 
-	t->question = NULL;
+	t->question = nullptr;
 	t->err = *e;
 	if (!e->code && !json_is_array(list))
 		(void)err_reason(&t->err, REASON_PROTOCOL, -EPROTO, "%s has sent an answer that cannot be read",
@@ -569,7 +569,7 @@ static void round_begin(struct view *v)
 		*p = t->next;
 		told_free(t);
 	}
-	v->round = v->open ? loop_add_timer(n->loop, clock_mono_ns() + WAIT_NS, round_over, v) : NULL;
+	v->round = v->open ? loop_add_timer(n->loop, clock_mono_ns() + WAIT_NS, round_over, v) : nullptr;
 	if (!v->round)
 		round_end(v);
 }
@@ -604,7 +604,7 @@ static struct view *view_get(struct node *n, uid_t uid, bool all)
 	if (!v) {
 		v = calloc(1, sizeof(*v));
 		if (!v)
-			return NULL;
+			return nullptr;
 		*v = (struct view){.next = n->views, .node = n, .seer = {.uid = uid, .all = all}};
 		n->views = v;
 	}
@@ -623,7 +623,7 @@ static void client_gone(struct request *req, void *arg)
 			break;
 		}
 	}
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 void method_cluster(struct request *req)

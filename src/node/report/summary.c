@@ -69,7 +69,7 @@ static const json_t *node_named(const json_t *view, const char *name)
 
 	json_array_foreach(json_object_get(view, "nodes"), i,
 			   node) if (!strcmp(get_string(node, "name"), name)) return node;
-	return NULL;
+	return nullptr;
 }
 
 static const char *plural_ending(struct said number)
@@ -229,7 +229,7 @@ static json_t *answer_running(const json_t *view, const struct mine *m)
 /* The node that has been silent for longest and has own processes; how many in *ret. */
 static const json_t *silent_node(const json_t *view, unsigned *ret)
 {
-	const json_t *node, *p, *worst = NULL;
+	const json_t *node, *p, *worst = nullptr;
 	size_t i, k;
 
 	json_array_foreach(json_object_get(view, "nodes"), i, node)
@@ -281,7 +281,7 @@ static void put_kept(struct text *t, const json_t *view, const char *node, unsig
 /* The own process for which the figure is greatest, if that is more than `much`. */
 static const json_t *top_process(const json_t *view, const char *figure, double much)
 {
-	const json_t *p, *best = NULL;
+	const json_t *p, *best = nullptr;
 	size_t i;
 
 	json_array_foreach(json_object_get(view, "processes"), i, p)

@@ -26,7 +26,7 @@ static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *
 {
 	struct trial *t = arg;
 
-	t->launch = NULL;
+	t->launch = nullptr;
 	if (e->code)
 		conclude(t, TRIAL_FAILED, e->text);
 }

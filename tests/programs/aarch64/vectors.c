@@ -48,14 +48,14 @@ static void round_(void)
 		say("this processor has no SVE");
 		return;
 	}
-	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = spoil, .sa_flags = SA_RESTART}, NULL) == 0);
-	must(setitimer(ITIMER_REAL, &often, NULL) == 0);
+	must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = spoil, .sa_flags = SA_RESTART}, nullptr) == 0);
+	must(setitimer(ITIMER_REAL, &often, nullptr) == 0);
 	for (int i = 0; i < 8; i++) {
 		for (size_t k = 0; k < BYTES; k++)
 			in[k] = (uint8_t)xorshift(&state);
 		must(memcmp(in, out, hold(in, out, SPINS)) == 0);
 	}
-	must(setitimer(ITIMER_REAL, &never, NULL) == 0);
+	must(setitimer(ITIMER_REAL, &never, nullptr) == 0);
 	say("kept");
 }
 

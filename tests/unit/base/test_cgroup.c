@@ -21,7 +21,7 @@ static void a_controller_has_its_own_hierarchy_or_the_unified_one(void **state)
 	    {"cpu", ROOT "/cpu/a:b", true},
 	    {"cpuset", ROOT "/cpuset/set", true},
 	    {"memory", ROOT "/a..b/c", false},
-	    {NULL, ROOT "/a..b/c", false},
+	    {nullptr, ROOT "/a..b/c", false},
 	};
 	struct cgroup g;
 
@@ -36,26 +36,26 @@ static void the_way_up_ends_at_the_mount(void **state)
 {
 	struct cgroup g;
 
-	assert_true(cgroup_find(&g, "0::/a/b", NULL, ROOT));
+	assert_true(cgroup_find(&g, "0::/a/b", nullptr, ROOT));
 	assert_true(cgroup_up(&g));
 	assert_string_equal(g.dir, ROOT "/a");
 	assert_true(cgroup_up(&g));
 	assert_string_equal(g.dir, ROOT);
 	assert_false(cgroup_up(&g));
-	assert_true(cgroup_find(&g, "0::/\n", NULL, ROOT));
+	assert_true(cgroup_find(&g, "0::/\n", nullptr, ROOT));
 	assert_string_equal(g.dir, ROOT);
 }
 
 static void a_group_out_of_sight_is_not_found(void **state)
 {
-	static const char *const texts[] = {NULL,    "",         "\n",         "0:\n:/a",
+	static const char *const texts[] = {nullptr, "",         "\n",         "0:\n:/a",
 					    "0::\n", "0::/..\n", "0::/../a\n", "1:cpu:/../a\n0::/b\n"};
 	struct cgroup g;
 	char small[4];
 
 	for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
 		assert_false(cgroup_find(&g, texts[i], "cpu", ROOT));
-	assert_false(cgroup_path("0::/abc\n", NULL, small, sizeof(small)));
+	assert_false(cgroup_path("0::/abc\n", nullptr, small, sizeof(small)));
 }
 
 int main(void)
@@ -66,5 +66,5 @@ int main(void)
 	    cmocka_unit_test(a_group_out_of_sight_is_not_found),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

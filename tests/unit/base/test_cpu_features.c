@@ -53,28 +53,28 @@ static void test_compare(void **state)
 		enum cpu_fit fit;
 		const char *names;
 	} cases[] = {
-	    {haswell, haswell, NULL, CPU_FITS, ""},
-	    {talkative, haswell, NULL, CPU_FITS, ""},
-	    {haswell, talkative, NULL, CPU_FITS, ""},
-	    {comet_lake, alder_lake, NULL, CPU_FITS, ""},
-	    {alder_lake, comet_lake, NULL, CPU_LACKS, "pku ospke"},
+	    {haswell, haswell, nullptr, CPU_FITS, ""},
+	    {talkative, haswell, nullptr, CPU_FITS, ""},
+	    {haswell, talkative, nullptr, CPU_FITS, ""},
+	    {comet_lake, alder_lake, nullptr, CPU_FITS, ""},
+	    {alder_lake, comet_lake, nullptr, CPU_LACKS, "pku ospke"},
 	    {alder_lake, comet_lake, "pku", CPU_LACKS, "ospke pku"},
-	    {skylake, alder_lake, NULL, CPU_LACKS, "rtm"},
+	    {skylake, alder_lake, nullptr, CPU_LACKS, "rtm"},
 	    {skylake, alder_lake, "rtm", CPU_FITS, ""},
-	    {comet_lake, skylake, NULL, CPU_HAS_MORE, "rtm"},
+	    {comet_lake, skylake, nullptr, CPU_HAS_MORE, "rtm"},
 	    {comet_lake, skylake, "rtm", CPU_FITS, ""},
-	    {alder_lake, ice_lake, NULL, CPU_HAS_MORE, "avx512f"},
+	    {alder_lake, ice_lake, nullptr, CPU_HAS_MORE, "avx512f"},
 	    {alder_lake, ice_lake, "avx512f", CPU_HAS_MORE, "avx512f"},
-	    {alder_lake, rocket_lake, NULL, CPU_HAS_MORE, "avx512f"},
+	    {alder_lake, rocket_lake, nullptr, CPU_HAS_MORE, "avx512f"},
 	    {ice_lake, alder_lake, "avx512f", CPU_LACKS, "avx512f"},
-	    {haswell, alder_lake, NULL, CPU_HAS_MORE, "xsavec"},
-	    {haswell, comet_lake, NULL, CPU_SAVES_MORE, "mpx"},
-	    {haswell, ice_lake, NULL, CPU_SAVES_MORE, "avx512f"},
-	    {ice_lake, rocket_lake, NULL, CPU_SAVES_MORE, "mpx"},
-	    {rocket_lake, ice_lake, NULL, CPU_FITS, ""},
-	    {future, haswell, NULL, CPU_LACKS, "registers"},
-	    {qemu64, haswell, NULL, CPU_UNFIT, ""},
-	    {qemu64, qemu64, NULL, CPU_UNFIT, ""},
+	    {haswell, alder_lake, nullptr, CPU_HAS_MORE, "xsavec"},
+	    {haswell, comet_lake, nullptr, CPU_SAVES_MORE, "mpx"},
+	    {haswell, ice_lake, nullptr, CPU_SAVES_MORE, "avx512f"},
+	    {ice_lake, rocket_lake, nullptr, CPU_SAVES_MORE, "mpx"},
+	    {rocket_lake, ice_lake, nullptr, CPU_FITS, ""},
+	    {future, haswell, nullptr, CPU_LACKS, "registers"},
+	    {qemu64, haswell, nullptr, CPU_UNFIT, ""},
+	    {qemu64, qemu64, nullptr, CPU_UNFIT, ""},
 	};
 
 	(void)state;
@@ -123,5 +123,5 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_compare), cmocka_unit_test(test_many_names),
 					   cmocka_unit_test(test_answer)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -41,5 +41,5 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(leaving_keeps_the_affinity)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

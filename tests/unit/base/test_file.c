@@ -50,7 +50,7 @@ static int teardown(void **state)
 
 static void files_are_written_and_read_whole(void **state)
 {
-	char *text = NULL, small[4], *big;
+	char *text = nullptr, small[4], *big;
 	size_t n = 0;
 	struct stat st;
 
@@ -127,7 +127,7 @@ static void children_are_listed_whole(void **state)
 	assert_int_equal(proc_next_child(children), 0);
 	assert_int_equal(fclose(children), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(made); i++)
-		assert_int_equal(waitpid(made[i], NULL, 0), made[i]);
+		assert_int_equal(waitpid(made[i], nullptr, 0), made[i]);
 	assert_int_equal(proc_next_child(proc_open_children(made[0], made[0])), 0);
 }
 
@@ -238,7 +238,7 @@ static void who_wants_a_cpu_is_counted(void **state)
 	n = proc_running();
 	for (i = 0; i < 4; i++) {
 		assert_int_equal(kill(pids[i], SIGKILL), 0);
-		assert_int_equal(waitpid(pids[i], NULL, 0), pids[i]);
+		assert_int_equal(waitpid(pids[i], nullptr, 0), pids[i]);
 	}
 	assert_in_range(n, 4, 10000);
 }
@@ -319,5 +319,5 @@ int main(int argc, char **argv)
 
 	if (argc == 2)
 		return file_find_program(argv[1], path, sizeof(path)) < 0 || puts(path) < 0;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

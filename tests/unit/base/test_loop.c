@@ -109,7 +109,7 @@ static void descriptors_are_served(void **state)
 	assert_int_equal(loop_once(w->loop, 0), 0);
 	assert_int_equal(w->fired, 2);
 	loop_remove(watch);
-	loop_remove(NULL);
+	loop_remove(nullptr);
 }
 
 /* Both are ready; whichever is called first removes both. */
@@ -443,5 +443,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(what_a_callback_notes_is_done_before_the_next, setup, teardown),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

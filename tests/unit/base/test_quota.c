@@ -146,7 +146,7 @@ static void test_a_filter_refuses(void **state)
 		kernel.records = "0\n";
 		assert_false(quota_applies(file));
 		assert_int_equal(quota_left(file), QUOTA_NONE);
-		kernel.records = NULL;
+		kernel.records = nullptr;
 		assert_int_equal(quota_left(file), QUOTA_NONE);
 	}
 }
@@ -161,5 +161,5 @@ int main(void)
 	};
 
 	file = open(getenv("TMPDIR") ? getenv("TMPDIR") : "/tmp", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -57,15 +57,15 @@ static void unix_sockets_connect(void **state)
 	assert_true(l >= 0);
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0640);
-	assert_int_equal(accept(l, NULL, NULL), -1); /* does not block */
+	assert_int_equal(accept(l, nullptr, nullptr), -1); /* does not block */
 	assert_int_equal(errno, EAGAIN);
 	c = sock_connect_unix(path, SOCK_SEQPACKET, &e);
 	assert_true(c >= 0);
 	assert_int_equal(fcntl(c, F_GETFD), FD_CLOEXEC);
 	assert_true(sock_wait(l, POLLIN, soon()) > 0);
-	s = accept4(l, NULL, NULL, SOCK_CLOEXEC);
+	s = accept4(l, nullptr, nullptr, SOCK_CLOEXEC);
 	assert_true(s >= 0);
-	assert_int_equal(sock_peer_cred(s, &pid, &uid, NULL), 0);
+	assert_int_equal(sock_peer_cred(s, &pid, &uid, nullptr), 0);
 	assert_int_equal(pid, getpid());
 	assert_int_equal(uid, geteuid());
 	r = sock_listen_unix(path, SOCK_SEQPACKET, 0640, &e); /* somebody is there */
@@ -172,7 +172,7 @@ static void tcp_connects(void **state)
 	assert_int_equal(getsockopt(c, IPPROTO_TCP, TCP_NODELAY, &on, &len), 0);
 	assert_true(on);
 	assert_true(sock_wait(l, POLLIN, soon()) > 0);
-	s = accept4(l, NULL, NULL, SOCK_CLOEXEC);
+	s = accept4(l, nullptr, nullptr, SOCK_CLOEXEC);
 	assert_true(s >= 0);
 	assert_int_equal(write(c, "x", 1), 1);
 	assert_true(sock_wait(s, POLLIN, soon()) & POLLIN);
@@ -187,7 +187,7 @@ static void tcp_takes_nothing(void **state)
 	uid_t user = geteuid();
 
 	assert_true(c >= 0 && sock_wait(l, POLLIN, soon()) > 0);
-	s = accept4(l, NULL, NULL, SOCK_CLOEXEC);
+	s = accept4(l, nullptr, nullptr, SOCK_CLOEXEC);
 	assert_int_equal(seteuid(user ? user : 65534), 0);
 	sock_take_nothing(s);
 	assert_int_equal(seteuid(user), 0);
@@ -267,5 +267,5 @@ int main(void)
 	    cmocka_unit_test(systemd_is_told),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -31,8 +31,8 @@ static void err_keeps_code_reason_and_sentence(void **state)
 	assert_int_equal(e.reason, 7);
 	assert_int_equal(err_set(&e, -EPERM, "anew"), -EPERM);
 	assert_int_equal(e.reason, 0);
-	assert_int_equal(err_set(NULL, -ENOMEM, "nobody asks"), -ENOMEM);
-	assert_true(err_prefix(NULL, "nobody asks") < 0);
+	assert_int_equal(err_set(nullptr, -ENOMEM, "nobody asks"), -ENOMEM);
+	assert_true(err_prefix(nullptr, "nobody asks") < 0);
 }
 
 static void err_cuts_what_is_too_long(void **state)
@@ -314,5 +314,5 @@ int main(void)
 	    cmocka_unit_test(log_speaks_to_the_journal),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

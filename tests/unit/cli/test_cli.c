@@ -35,7 +35,7 @@ static unsigned each_verb(void (*fn)(const struct cli_verb *parent, const struct
 	for (const struct cli_verb *v = cli_verbs; v->name; v++) {
 		if (v->hidden)
 			continue;
-		fn(NULL, v);
+		fn(nullptr, v);
 		n++;
 		for (const struct cli_verb *w = v->sub; w && w->name; w++) {
 			fn(v, w);
@@ -50,9 +50,9 @@ static int split(char *line, char **argv, int cap)
 {
 	int n = 0;
 
-	for (char *word = strtok(line, " "); word && n < cap - 1; word = strtok(NULL, " "))
+	for (char *word = strtok(line, " "); word && n < cap - 1; word = strtok(nullptr, " "))
 		argv[n++] = word;
-	argv[n] = NULL;
+	argv[n] = nullptr;
 	return n;
 }
 
@@ -121,7 +121,7 @@ static void test_examples(void **state)
 
 static void check_help(const struct cli_verb *parent, const struct cli_verb *v)
 {
-	char *text = NULL;
+	char *text = nullptr;
 	size_t size;
 	FILE *f = open_memstream(&text, &size);
 
@@ -165,9 +165,10 @@ static void test_manual(void **state)
 
 static void test_suggestions(void **state)
 {
-	static const char *const pairs[][2] = {
-	    {"migrat", "migrate"}, {"mirgate", "migrate"}, {"node", "node"}, {"nodse", "nodes"}, {"rnu", "run"},
-	    {"sandbx", "sandbox"}, {"doc", "doctor"},      {"xyzzy", NULL},  {"", NULL},         {"sandbox-ini", NULL}};
+	static const char *const pairs[][2] = {{"migrat", "migrate"},   {"mirgate", "migrate"}, {"node", "node"},
+					       {"nodse", "nodes"},      {"rnu", "run"},         {"sandbx", "sandbox"},
+					       {"doc", "doctor"},       {"xyzzy", nullptr},     {"", nullptr},
+					       {"sandbox-ini", nullptr}};
 
 	for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
 		const char *got = cli_nearest(cli_verbs, pairs[i][0]);
@@ -273,27 +274,27 @@ static void test_numbers(void **state)
 	int64_t pid;
 	double v;
 
-	assert_int_equal(cli_pid("4711", &pid, NULL), 0);
+	assert_int_equal(cli_pid("4711", &pid, nullptr), 0);
 	assert_int_equal(pid, 4711);
 	for (size_t i = 0; i < ARRAY_SIZE(no_pid); i++)
-		assert_int_equal(cli_pid(no_pid[i], &pid, NULL), -EINVAL);
-	assert_int_equal(cli_size("1.5G", &size, NULL), 0);
+		assert_int_equal(cli_pid(no_pid[i], &pid, nullptr), -EINVAL);
+	assert_int_equal(cli_size("1.5G", &size, nullptr), 0);
 	assert_int_equal(size, 3ULL << 29);
-	assert_int_equal(cli_size("512MiB", &size, NULL), 0);
+	assert_int_equal(cli_size("512MiB", &size, nullptr), 0);
 	assert_int_equal(size, 512ULL << 20);
-	assert_int_equal(cli_size("4096", &size, NULL), 0);
+	assert_int_equal(cli_size("4096", &size, nullptr), 0);
 	assert_int_equal(size, 4096);
 	for (size_t i = 0; i < ARRAY_SIZE(no_size); i++)
-		assert_int_equal(cli_size(no_size[i], &size, NULL), -EINVAL);
-	assert_int_equal(cli_seconds("90s", &size, NULL), 0);
+		assert_int_equal(cli_size(no_size[i], &size, nullptr), -EINVAL);
+	assert_int_equal(cli_seconds("90s", &size, nullptr), 0);
 	assert_int_equal(size, 90);
-	assert_int_equal(cli_seconds("2h", &size, NULL), 0);
+	assert_int_equal(cli_seconds("2h", &size, nullptr), 0);
 	assert_int_equal(size, 7200);
 	for (size_t i = 0; i < ARRAY_SIZE(no_time); i++)
-		assert_int_equal(cli_seconds(no_time[i], &size, NULL), -EINVAL);
-	assert_int_equal(cli_number("0.5", "x", 0, 1, &v, NULL), 0);
-	assert_int_equal(cli_number("1.5", "x", 0, 1, &v, NULL), -EINVAL);
-	assert_int_equal(cli_number("nan", "x", 0, 1, &v, NULL), -EINVAL);
+		assert_int_equal(cli_seconds(no_time[i], &size, nullptr), -EINVAL);
+	assert_int_equal(cli_number("0.5", "x", 0, 1, &v, nullptr), 0);
+	assert_int_equal(cli_number("1.5", "x", 0, 1, &v, nullptr), -EINVAL);
+	assert_int_equal(cli_number("nan", "x", 0, 1, &v, nullptr), -EINVAL);
 }
 
 static void test_exit_codes(void **state)
@@ -326,12 +327,12 @@ static void test_out(void **state)
 {
 	static const struct out_column columns[] = {{"PID", true}, {"NAME"}, {"LAST"}};
 	struct out_table t = {.columns = columns, .n = 3};
-	char buf[32], *text = NULL, *safe;
+	char buf[32], *text = nullptr, *safe;
 	size_t size;
 	FILE *f = open_memstream(&text, &size);
 
 	out_row(&t, (const char *const[]){"7", "a\033[31mb", "x"});
-	out_row(&t, (const char *const[]){"1234", "\xc3\xa4", NULL});
+	out_row(&t, (const char *const[]){"1234", "\xc3\xa4", nullptr});
 	out_table_print(&t, f);
 	assert_int_equal(fclose(f), 0);
 	assert_string_equal(text, " PID  NAME     LAST\n   7  a?[31mb  x\n1234  \xc3\xa4        -\n");
@@ -354,11 +355,11 @@ static void test_sandbox_names(void **state)
 	struct sandbox s;
 
 	(void)unsetenv("GODWIT_SANDBOX");
-	assert_int_equal(sandbox_named(&s, NULL, NULL), 0);
+	assert_int_equal(sandbox_named(&s, nullptr, nullptr), 0);
 	assert_string_equal(s.dir, "/run/godwit-sandbox/default");
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
-		assert_int_equal(sandbox_named(&s, bad[i], NULL), -EINVAL);
-	assert_int_equal(sandbox_set_nodes(&s, 250, NULL), 0);
+		assert_int_equal(sandbox_named(&s, bad[i], nullptr), -EINVAL);
+	assert_int_equal(sandbox_set_nodes(&s, 250, nullptr), 0);
 	assert_string_equal(s.nodes[249].name, "n250");
 	assert_string_equal(s.nodes[249].address, "10.77.0.250");
 	sandbox_release(&s);
@@ -366,17 +367,17 @@ static void test_sandbox_names(void **state)
 
 static void test_tool(void **state)
 {
-	char *const ok[] = {(char *)"sh", (char *)"-c", (char *)"read x; test \"$x\" = hello", NULL};
-	char *const bad[] = {(char *)"sh", (char *)"-c", (char *)"echo first; echo second; exit 3", NULL};
-	char *const slow[] = {(char *)"tail", (char *)"-f", (char *)"/dev/null", NULL};
-	char *const none[] = {(char *)"/nonexistent/ip", NULL};
+	char *const ok[] = {(char *)"sh", (char *)"-c", (char *)"read x; test \"$x\" = hello", nullptr};
+	char *const bad[] = {(char *)"sh", (char *)"-c", (char *)"echo first; echo second; exit 3", nullptr};
+	char *const slow[] = {(char *)"tail", (char *)"-f", (char *)"/dev/null", nullptr};
+	char *const none[] = {(char *)"/nonexistent/ip", nullptr};
 	struct err e = {0};
 
-	assert_int_equal(tool_run(ok, "hello\n", NULL, 10, &e), 0);
-	assert_int_equal(tool_run(bad, NULL, NULL, 10, &e), -EIO);
+	assert_int_equal(tool_run(ok, "hello\n", nullptr, 10, &e), 0);
+	assert_int_equal(tool_run(bad, nullptr, nullptr, 10, &e), -EIO);
 	assert_string_equal(e.text, "sh failed: first");
-	assert_int_equal(tool_run(none, NULL, NULL, 10, &e), -ENOTSUP);
-	assert_int_equal(tool_run(slow, NULL, NULL, 0, &e), -ETIMEDOUT);
+	assert_int_equal(tool_run(none, nullptr, nullptr, 10, &e), -ENOTSUP);
+	assert_int_equal(tool_run(slow, nullptr, nullptr, 0, &e), -ETIMEDOUT);
 }
 
 /* A daemon that sends these bytes to the first client and closes, or keeps silent when there are none. */
@@ -392,7 +393,7 @@ static pid_t bad_daemon(const char *path, const char *bytes, size_t n, size_t ti
 	assert_int_equal(listen(fd, 1), 0);
 	pid = fork();
 	if (pid == 0) {
-		int client = accept(fd, NULL, NULL);
+		int client = accept(fd, nullptr, nullptr);
 		char request[512];
 
 		(void)alarm(20);
@@ -411,18 +412,18 @@ static pid_t bad_daemon(const char *path, const char *bytes, size_t n, size_t ti
 static int ask_bad(const char *bytes, size_t n, size_t times, struct err *e)
 {
 	char path[64];
-	json_t *reply = NULL;
+	json_t *reply = nullptr;
 	pid_t pid;
 	int r;
 
 	(void)snprintf(path, sizeof(path), "/tmp/godwit-test-cli.%d", getpid());
 	pid = bad_daemon(path, bytes, n, times);
 	*e = (struct err){0};
-	r = client_ask(path, "Nodes", NULL, n ? 10 : 0, &reply, e);
+	r = client_ask(path, "Nodes", nullptr, n ? 10 : 0, &reply, e);
 	(void)kill(pid, SIGKILL);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	(void)unlink(path);
-	assert_true((r == 0) == (reply != NULL));
+	assert_true((r == 0) == (reply != nullptr));
 	json_decref(reply);
 	return r;
 }
@@ -461,7 +462,7 @@ static void test_client(void **state)
 	assert_int_equal(ask_bad(BYTES("{\"error\":\"who.knows\"}"), &e), -EREMOTEIO);
 	memset(big, ' ', sizeof(big));
 	assert_int_equal(ask_bad(big, sizeof(big), 1100, &e), -ENOBUFS); /* more than a reply may have */
-	assert_int_equal(ask_bad(NULL, 0, 0, &e), -ETIMEDOUT);
+	assert_int_equal(ask_bad(nullptr, 0, 0, &e), -ETIMEDOUT);
 	assert_int_equal(e.reason, CLI_REASON_TIMEOUT);
 }
 
@@ -474,10 +475,10 @@ static void test_client_path(void **state)
 	(void)setenv("GODWIT_RUN", "/c", 1);
 	assert_int_equal(client_path("/x", path, sizeof(path), &e), 0);
 	assert_string_equal(path, "/x");
-	assert_int_equal(client_path(NULL, path, sizeof(path), &e), 0);
+	assert_int_equal(client_path(nullptr, path, sizeof(path), &e), 0);
 	assert_string_equal(path, "/a/b");
 	(void)unsetenv("GODWIT_SOCKET");
-	assert_int_equal(client_path(NULL, path, sizeof(path), &e), 0);
+	assert_int_equal(client_path(nullptr, path, sizeof(path), &e), 0);
 	assert_string_equal(path, "/c/control.sock");
 	(void)unsetenv("GODWIT_RUN");
 	memset(long_path, '/', sizeof(long_path) - 1);
@@ -576,7 +577,7 @@ static void fuzz_words(uint64_t seed, char **argv, int *argc)
 	argv[0] = (char *)"godwit";
 	for (int i = 1; i <= n; i++)
 		argv[i] = dice(&seed) % 50 == 0 ? huge : (char *)words[dice(&seed) % ARRAY_SIZE(words)];
-	argv[n + 1] = NULL;
+	argv[n + 1] = nullptr;
 	*argc = n + 1;
 }
 
@@ -646,11 +647,11 @@ int main(int argc, char **argv)
 	};
 	int failed;
 
-	if (argc != 2 || file_read_all(argv[1], 1 << 20, &manual_text, NULL) < 0) {
+	if (argc != 2 || file_read_all(argv[1], 1 << 20, &manual_text, nullptr) < 0) {
 		(void)fprintf(stderr, "usage: test_cli MANUAL\n");
 		return 1;
 	}
-	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	failed = cmocka_run_group_tests(tests, nullptr, nullptr);
 	free(manual_text);
 	return failed;
 }

@@ -15,7 +15,7 @@
 #include "exec/fresh.h"
 #include "exec/make.h"
 
-#define WORDS(...) ((char **)(uintptr_t)(const char *const[]){__VA_ARGS__, NULL})
+#define WORDS(...) ((char **)(uintptr_t)(const char *const[]){__VA_ARGS__, nullptr})
 
 static char dir[] = "/tmp/godwit-recipe-XXXXXX";
 static const char *const files[] = {

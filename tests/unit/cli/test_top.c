@@ -50,7 +50,7 @@ static json_t *answer(void)
 	json_t *view;
 
 	(void)snprintf(path, sizeof(path), "%s/top.json", dir);
-	view = json_load_file(path, 0, NULL);
+	view = json_load_file(path, 0, nullptr);
 	assert_non_null(view);
 	return view;
 }
@@ -58,7 +58,7 @@ static json_t *answer(void)
 static void compare(struct top *t, int w, int h, const char *name)
 {
 	struct top_screen s = {.w = w, .h = h};
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 	char path[400], expected[40000] = "";
 	FILE *f;
 
@@ -191,7 +191,7 @@ static void who_moves_flies(void **state)
 	t.now_ms += 1000;
 	top_take(&t, view);
 	for (int ms = 0; ms <= 400; ms += 200) {
-		_cleanup_free_ char *text = NULL;
+		_cleanup_free_ char *text = nullptr;
 		const char *row;
 
 		t.now_ms += ms ? 200 : 0;
@@ -210,7 +210,7 @@ static void who_moves_flies(void **state)
 static bool shows(struct top *t, int w, int h, const char *part)
 {
 	struct top_screen s = {.w = w, .h = h};
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = nullptr;
 
 	top_draw(t, &s);
 	text = text_of(&s);
@@ -330,5 +330,5 @@ int main(int argc, char **argv)
 	};
 
 	dir = argc > 1 ? argv[1] : ".";
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -111,5 +111,5 @@ int main(void)
 	    cmocka_unit_test(one_that_is_too_long),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -299,7 +299,7 @@ static void a_broker_is_found_by_its_name(void **state)
 	(void)close(fd);
 	(void)close(listening);
 	assert_int_equal(broker_connect(name, 0), -ECONNREFUSED);
-	listening = broker_listen(NULL, 0);
+	listening = broker_listen(nullptr, 0);
 	fd = broker_connect_to(listening);
 	assert_true(listening >= 0 && fd >= 0);
 	(void)close(fd);
@@ -425,5 +425,5 @@ int main(void)
 	    cmocka_unit_test(a_broker_is_found_by_its_name),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -41,8 +41,8 @@ static int tear_down(void **state)
 
 static void look(struct make_rule *r, const char *script, const char *variable)
 {
-	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-ec"}, (char *)(uintptr_t)script, NULL};
-	char *env[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/bin"}, (char *)(uintptr_t)variable, NULL};
+	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-ec"}, (char *)(uintptr_t)script, nullptr};
+	char *env[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/bin"}, (char *)(uintptr_t)variable, nullptr};
 
 	make_rule(r, argv[0], argv, env);
 }
@@ -51,7 +51,7 @@ static void expect_leaves(const char *script)
 {
 	struct make_rule r;
 
-	look(&r, script, NULL);
+	look(&r, script, nullptr);
 	if (r.why)
 		fail_msg("%s: %s %s", script, r.what, r.why);
 }
@@ -60,7 +60,7 @@ static void expect_stays(const char *script, const char *what)
 {
 	struct make_rule r;
 
-	look(&r, script, NULL);
+	look(&r, script, nullptr);
 	if (!r.why || strcmp(r.what, what) != 0)
 		fail_msg("%s: %s %s", script, r.what, r.why ? r.why : "leaves");
 }
@@ -147,7 +147,7 @@ static void test_outputs(void **state)
 	char want[2 * PATH_MAX];
 	struct make_rule r;
 
-	look(&r, "gcc -c x.c -o x.o && cd sub && gcc -E x.c >x.i", NULL);
+	look(&r, "gcc -c x.c -o x.o && cd sub && gcc -E x.c >x.i", nullptr);
 	(void)snprintf(want, sizeof(want), "%s/build/x.o\n%s/build/sub/x.i\n", dir, dir);
 	assert_string_equal(r.outputs, want);
 }
@@ -167,8 +167,8 @@ static void test_environment(void **state)
 
 static void test_environment_modules(void **state)
 {
-	char *bash[] = {(char[]){"/bin/bash"}, (char[]){"-c"}, (char[]){"gcc -c x.c"}, NULL};
-	char *env[] = {(char[]){"PATH=/usr/bin"}, (char[]){"BASH_ENV=/usr/share/lmod/lmod/init/bash"}, NULL};
+	char *bash[] = {(char[]){"/bin/bash"}, (char[]){"-c"}, (char[]){"gcc -c x.c"}, nullptr};
+	char *env[] = {(char[]){"PATH=/usr/bin"}, (char[]){"BASH_ENV=/usr/share/lmod/lmod/init/bash"}, nullptr};
 	struct make_rule r;
 
 	look(&r, bash[2], env[1]);

@@ -127,5 +127,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_full_of_what_is_over, make_cache, free_cache),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

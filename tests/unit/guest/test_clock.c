@@ -108,7 +108,7 @@ static void begin(struct guest *g, const char *why_not)
 	assert_int_equal(ftruncate(g->a.memfd, VDSO_STUB_SIZE), 0);
 	agent_clock_init(&g->a);
 	g->a.b.copy.stub = 1;
-	g->stub = mmap(NULL, VDSO_STUB_SIZE, PROT_READ, MAP_SHARED, g->a.memfd, 0);
+	g->stub = mmap(nullptr, VDSO_STUB_SIZE, PROT_READ, MAP_SHARED, g->a.memfd, 0);
 	assert_ptr_not_equal(g->stub, MAP_FAILED);
 	assert_int_equal(mprotect(g->stub, VDSO_STUB_SIZE / 2, PROT_READ | PROT_EXEC), 0);
 	memcpy(&g->gettime, &g->stub, sizeof(g->gettime));
@@ -156,7 +156,7 @@ static void test_counter(void **state)
 	struct guest g;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	assert_true(guest_reads(&g));
 	for (size_t i = 0; i < ARRAY_SIZE(ids); i++) {
 		int64_t then = home(ids[i]), v;
@@ -178,7 +178,7 @@ static void test_many_messages(void **state)
 	struct guest g;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	for (int i = 0; i < 1000 && guest_reads(&g); i++) {
 		struct agent_clock was = g.clock;
 
@@ -211,7 +211,7 @@ static void test_too_early(void **state)
 	int64_t v, end_ns;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	g.clock = (struct agent_clock){.page = g.clock.page, .seq = 1};
 	g.clock.page->seq = 1;
 	g.clock.first = g.clock.last = (struct agent_moment){
@@ -244,7 +244,7 @@ static void test_home_is_set(void **state)
 	int64_t v, then;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	/* Forward at once. */
 	then = home(CLOCK_REALTIME);
 	sample_with(&g, 0, 5 * NS);
@@ -270,7 +270,7 @@ static void test_late(void **state)
 	int64_t real, mono;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	real = by_stub(&g, CLOCK_REALTIME);
 	mono = by_stub(&g, CLOCK_MONOTONIC);
 	for (int64_t late = 60 * NS; late > 0; late -= NS) /* all that a broken link has held up */
@@ -296,7 +296,7 @@ static void test_home_was_paused(void **state)
 	int64_t last = 0, v, until;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	stay_late(&g, pause);
 	for (until = host(CLOCK_MONOTONIC) + pause + 10 * MS; host(CLOCK_MONOTONIC) < until; last = v) {
 		pass(MS);
@@ -317,7 +317,7 @@ static void test_late_for_a_reason(void **state)
 	struct guest g;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	sample(&g, NS);
 	pass(510 * MS);
 	g.a.link_heard_bytes += 1 << 20;
@@ -337,7 +337,7 @@ static void test_late_for_long(void **state)
 	int64_t v;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	stay_late(&g, 60 * NS);
 	assert_false(guest_reads(&g));
 	v = home(CLOCK_MONOTONIC);
@@ -353,7 +353,7 @@ static void test_home_has_slept(void **state)
 	int64_t real, mono;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	real = home(CLOCK_REALTIME);
 	sample_with(&g, -60 * NS, 0);
 	assert_true(by_stub(&g, CLOCK_REALTIME) >= real);
@@ -370,7 +370,7 @@ static void test_nonsense(void **state)
 	int64_t last = 0;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	last = by_stub(&g, CLOCK_MONOTONIC);
 	assert_true(last <= home(CLOCK_MONOTONIC));
 	for (size_t i = 0; i < ARRAY_SIZE(values); i++) {
@@ -394,7 +394,7 @@ static void test_astray(void **state)
 		int64_t v;
 
 		(void)state;
-		begin(&g, NULL);
+		begin(&g, nullptr);
 		pass(20 * MS);
 		v = by_stub(&g, CLOCK_MONOTONIC);
 		if (way == 2)
@@ -418,7 +418,7 @@ static void test_heard(void **state)
 	int64_t v, real;
 
 	(void)state;
-	begin(&g, NULL);
+	begin(&g, nullptr);
 	real = by_stub(&g, CLOCK_REALTIME) + NS;
 	v = by_stub(&g, CLOCK_MONOTONIC) + NS;
 	agent_clock_heard(&g.a, (uint64_t)v);
@@ -444,5 +444,5 @@ int main(void)
 	    cmocka_unit_test(test_late_for_long),  cmocka_unit_test(test_late_for_a_reason),
 	    cmocka_unit_test(test_many_messages)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

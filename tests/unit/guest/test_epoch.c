@@ -146,5 +146,5 @@ int main(void)
 					   cmocka_unit_test(nothing_holds_while_a_way_is_open),
 					   cmocka_unit_test(a_renewal_outlasts_only_news)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -270,7 +270,7 @@ void agent_take_stops(struct agent *a)
 
 int preexec_hand_on(struct guest_young *y)
 {
-	y->a->young = NULL;
+	y->a->young = nullptr;
 	did("agent");
 	return 0;
 }
@@ -588,7 +588,7 @@ static void who_stands_is_looked_after_before_the_image(void **state)
 		a->freeze = FREEZE_WHOLE;
 		a->threads[0]->t.stop = TRACEE_EVENT;
 		assert_string_equal(after_event(a), expected[i]);
-		a->young = NULL;
+		a->young = nullptr;
 	}
 }
 
@@ -609,5 +609,5 @@ int main(void)
 	    cmocka_unit_test(a_handler_that_returns_needs_a_stop_as_a_signal_does),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -195,5 +195,5 @@ int main(void)
 					   cmocka_unit_test(a_grant_arrives_whole),
 					   cmocka_unit_test(unknown_tags_are_skipped_and_bad_ones_refused)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -107,7 +107,7 @@ static void trips_shift_the_next_fetch_within_a_bound(void **state)
 	struct pace p = {0};
 	uint64_t begun = now;
 
-	assert_true(pace_set(&p, NULL, 5 * MS, NULL, NULL));
+	assert_true(pace_set(&p, nullptr, 5 * MS, nullptr, nullptr));
 	pace_shift(&p);
 	assert_int_equal(due, begun + MS);
 	for (int i = 0; i < 100; i++, now += MS / 2)
@@ -124,5 +124,5 @@ int main(void)
 	    cmocka_unit_test(trips_shift_the_next_fetch_within_a_bound),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -111,7 +111,7 @@ static pid_t waiting(bool futex)
 
 	if (pid == 0) {
 		for (;;)
-			(void)(futex ? syscall(SYS_futex, &word, FUTEX_WAIT, 0, NULL, NULL, 0) : pause());
+			(void)(futex ? syscall(SYS_futex, &word, FUTEX_WAIT, 0, nullptr, nullptr, 0) : pause());
 	}
 	return pid;
 }
@@ -164,8 +164,8 @@ static void drift_interrupts_those_that_wait(void **state)
 	assert_int_equal(interrupted, 0); /* its wait is over */
 	assert_false(g.g.call.phase == CALL_WAITS_HERE);
 	assert_int_equal(kill(pid, SIGKILL) | kill(other, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
-	assert_int_equal(waitpid(other, NULL, 0), other);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
+	assert_int_equal(waitpid(other, nullptr, 0), other);
 }
 
 /* It may just have been thawed, and be going back into its wait. */
@@ -188,7 +188,7 @@ static void one_that_runs_is_interrupted_once(void **state)
 	futex_timeout_look(&g.a);
 	futex_timeout_look(&g.a);
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	assert_int_equal(interrupted, 1);
 }
 
@@ -220,5 +220,5 @@ int main(void)
 	    cmocka_unit_test(a_clock_that_was_set_interrupts),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

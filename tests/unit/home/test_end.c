@@ -196,7 +196,7 @@ static int finish(void **state)
 {
 	if (now.deputy.t.stop != TRACEE_ENDED) {
 		(void)kill(shepherd.pid, SIGKILL);
-		(void)waitpid(shepherd.pid, NULL, 0);
+		(void)waitpid(shepherd.pid, nullptr, 0);
 	}
 	free(shepherd.ending);
 	return 0;
@@ -260,5 +260,5 @@ int main(void)
 					    finish),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

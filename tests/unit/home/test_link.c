@@ -357,7 +357,7 @@ static void an_image_comes_only_when_it_was_asked_for(void **state)
 	assert_string_equal(sends(s, WIRE_STARTED),
 			    "its host sends STARTED, which it must not, or not so, while the process runs");
 	s->state = SHEPHERD_MOVES;
-	assert_int_equal(shepherd_frame(s, &part, NULL), 0);
+	assert_int_equal(shepherd_frame(s, &part, nullptr), 0);
 }
 
 static void all_threads_stop_and_know_what_became_of_their_calls(void **state)
@@ -400,8 +400,8 @@ static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 		struct shepherd *s = away();
 
 		one.state = i;
-		assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, NULL), 0);
-		assert_int_equal(strstr(now.did, "settle") != NULL, settled[i]);
+		assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, nullptr), 0);
+		assert_int_equal(strstr(now.did, "settle") != nullptr, settled[i]);
 	}
 }
 
@@ -445,5 +445,5 @@ int main(void)
 	    cmocka_unit_test(a_signal_for_home_holds_the_deputy),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

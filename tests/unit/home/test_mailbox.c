@@ -39,7 +39,7 @@ struct regs deputy_asleep(const struct deputy *d)
 
 size_t deferred_list(const struct shepherd *s, const struct owed_call **ret)
 {
-	*ret = NULL;
+	*ret = nullptr;
 	return 0;
 }
 
@@ -171,5 +171,5 @@ int main(void)
 	    cmocka_unit_test(a_stop_leaves_no_signal_lent),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

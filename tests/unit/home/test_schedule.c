@@ -67,5 +67,5 @@ int main(void)
 					   cmocka_unit_test(the_share_is_kept), cmocka_unit_test(vain_ones_become_rare),
 					   cmocka_unit_test(one_that_holds_is_renewed_late)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -323,7 +323,7 @@ static void a_call_for_home_is_the_last_that_is_taken(void **state)
 	now.home_at = 2;
 	after_event(s, "read read home read"); /* it stays away, for a moment */
 	assert_int_equal(s->counts[1].brought_home, 1);
-	s->retry->timer = NULL;
+	s->retry->timer = nullptr;
 	after_event(s, "home");
 }
 
@@ -424,5 +424,5 @@ int main(void)
 	    cmocka_unit_test(a_new_order_is_first_and_the_step_brings_the_process_home),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

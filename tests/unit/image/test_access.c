@@ -182,5 +182,5 @@ int main(void)
 					   cmocka_unit_test(moves_vectors),
 					   cmocka_unit_test(completes_as_the_processor)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -128,7 +128,7 @@ static void test_endless(void **state)
 	assert_non_null(f);
 	assert_non_null(fgets(text, sizeof(text), f));
 	(void)fclose(f);
-	most = strtoul(text, NULL, 10);
+	most = strtoul(text, nullptr, 10);
 	if (most > 2000000) {
 		print_message("vm.max_map_count is too high for this test\n");
 		skip();
@@ -154,5 +154,5 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_fresh), cmocka_unit_test(test_once),
 					   cmocka_unit_test(test_deputy), cmocka_unit_test(test_endless)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -99,7 +99,7 @@ static void test_state_moves(void **state)
 		assert_int_equal(cpu_set_xstate(&t, before, (size_t)n, &moved), bv & 4 ? -ENOEXEC : 0);
 	}
 	(void)kill(pid, SIGKILL);
-	(void)waitpid(pid, NULL, __WALL);
+	(void)waitpid(pid, nullptr, __WALL);
 	tracee_release(&t);
 }
 
@@ -111,6 +111,6 @@ int main(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

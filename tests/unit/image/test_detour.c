@@ -75,7 +75,7 @@ static void stay_on_processor(void)
 /* The long nop is too far away for one jump. */
 static int set_up(void **state)
 {
-	void *p = mmap(NULL, 2 * sizeof(*m), PROT_READ | PROT_WRITE | PROT_EXEC, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	void *p = mmap(nullptr, 2 * sizeof(*m), PROT_READ | PROT_WRITE | PROT_EXEC, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	assert_true(p != MAP_FAILED);
 	stay_on_processor();
@@ -110,20 +110,20 @@ static const struct call {
 	long nr, args[4];
 	bool last;
 	long result, moved;
-	const char *buffer, *room; /* afterwards; NULL: as before */
+	const char *buffer, *room; /* afterwards; nullptr: as before */
 	bool placed; /* the window knows no position */
 	bool pipe;
 	bool seeks; /* it meets the window for writing, which takes seeks */
 	struct window_run run; /* that it adds */
 } calls[] = {
     {SYS_read, {FD, BUFFER, 4}, false, 4, 4, "2345bbb"},
-    {SYS_write, {FD, BUFFER, 4}, false, 4, 4, NULL, "01bbbb6"},
-    {SYS_write, {FD + 1, BUFFER, 4}, false, 4, RUN + 4, NULL, "01bbbb6", .run = {2, FD + 1, WINDOW_UNPLACED}},
-    {SYS_writev, {FD, VECTOR, 3}, false, 3, 3, NULL, "01bbb56"},
+    {SYS_write, {FD, BUFFER, 4}, false, 4, 4, nullptr, "01bbbb6"},
+    {SYS_write, {FD + 1, BUFFER, 4}, false, 4, RUN + 4, nullptr, "01bbbb6", .run = {2, FD + 1, WINDOW_UNPLACED}},
+    {SYS_writev, {FD, VECTOR, 3}, false, 3, 3, nullptr, "01bbb56"},
     {SYS_readv, {FD, VECTOR, 3}, false, 3, 3, "34bb2bb"},
     {SYS_read, {FD, BUFFER, 7}, true, 6, 6, "23456"},
     {SYS_pread64, {FD, BUFFER, 2, BEGIN}, false, 2, 0, "01bbbbb"},
-    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET}, false, 4, RUN + 4, NULL, "01bbbb6", .run = {2, FD, OFFSET - 2}},
+    {SYS_pwrite64, {FD, BUFFER, 4, OFFSET}, false, 4, RUN + 4, nullptr, "01bbbb6", .run = {2, FD, OFFSET - 2}},
     {SYS_lseek, {FD, -2, SEEK_CUR}, false, BEGIN, -2},
     {SYS_lseek, {FD, BEGIN + 8, SEEK_SET}, false, BEGIN + 8, 6},
     {SYS_lseek, {FD, OFFSET, SEEK_SET}, false, OFFSET, RUN, .seeks = true, .run = {2, FD, WINDOW_PLACE_END + OFFSET}},
@@ -206,7 +206,7 @@ static pid_t begin_call(const struct call *c)
 		    argument(c, 0), argument(c, 1), argument(c, 2), argument(c, 3), c->nr);
 		_exit(0);
 	}
-	assert_true(waitpid(pid, NULL, 0) == pid && ptrace(PTRACE_GETREGS, pid, 0, &regs) == 0);
+	assert_true(waitpid(pid, nullptr, 0) == pid && ptrace(PTRACE_GETREGS, pid, 0, &regs) == 0);
 	flags = (((flags | ~ARITHMETIC) + 1) & ARITHMETIC) | (flags & DIRECTION);
 	regs.eflags = (regs.eflags & ~ARITHMETIC) | flags;
 	assert_int_equal(ptrace(PTRACE_SETREGS, pid, 0, &regs), 0);
@@ -238,13 +238,13 @@ static long end_call(pid_t pid)
 
 	assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
 	if (regs.rip != d.call + 3) {
-		assert_true(ptrace(PTRACE_CONT, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+		assert_true(ptrace(PTRACE_CONT, pid, 0, 0) == 0 && waitpid(pid, nullptr, 0) == pid);
 		assert_int_equal(ptrace(PTRACE_GETREGS, pid, 0, &regs), 0);
 	}
 	assert_int_equal(regs.eflags & (ARITHMETIC | DIRECTION), flags);
 	assert_int_equal(regs.rcx, d.call + 2);
 	assert_int_equal(regs.r11 & ~STEP, regs.eflags);
-	assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, NULL, 0) == pid);
+	assert_true(ptrace(PTRACE_DETACH, pid, 0, 0) == 0 && waitpid(pid, nullptr, 0) == pid);
 	return m->result;
 }
 
@@ -273,7 +273,7 @@ static struct window *open_window(const struct call *c)
 	m->table.writable[FD % 256 + 1] = FD + 1;
 	m->room.runs[0] = (struct window_run){0, FD, WINDOW_UNPLACED};
 	m->room.runs[1] = (struct window_run){0};
-	memcpy(m->vector, (struct iovec[]){{m->buffer + 4, 1}, {NULL, 0}, {m->buffer, 2}, {(void *)-4096L, 0}},
+	memcpy(m->vector, (struct iovec[]){{m->buffer + 4, 1}, {nullptr, 0}, {m->buffer, 2}, {(void *)-4096L, 0}},
 	       sizeof(m->vector));
 	memcpy(m->room.bytes, "0123456", 8);
 	memcpy(m->window, "0123456", 8);
@@ -303,7 +303,7 @@ static bool meet(const struct call *c, int closed, int steps)
 		if (i == closed)
 			at = atomic_exchange(&w->at, WINDOW_CLOSED);
 		assert_int_equal(ptrace(PTRACE_SINGLESTEP, pid, 0, 0), 0);
-		assert_int_equal(waitpid(pid, NULL, 0), pid);
+		assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	}
 	inside = take_out(pid, &regs);
 	if (inside && steps % 2) /* it moves */
@@ -537,5 +537,5 @@ int main(void)
 					   cmocka_unit_test(the_number_makes_room),
 					   cmocka_unit_test(a_gap_makes_room)};
 
-	return cmocka_run_group_tests(tests, set_up, NULL);
+	return cmocka_run_group_tests(tests, set_up, nullptr);
 }

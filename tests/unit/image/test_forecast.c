@@ -110,5 +110,5 @@ int main(void)
 	    cmocka_unit_test(test_random), cmocka_unit_test(test_end),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

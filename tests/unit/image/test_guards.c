@@ -62,7 +62,7 @@ static void test_travel(void **state)
 static void test_find(void **state)
 {
 	struct image_maps maps = {0}, shown = {0}, hidden = {0};
-	char *p = mmap(NULL, 8 * IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *p = mmap(nullptr, 8 * IMAGE_PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	uint64_t at = (uintptr_t)p;
 	int fd = pages_open(getpid());
 	struct err e;
@@ -95,5 +95,5 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_travel), cmocka_unit_test(test_find)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

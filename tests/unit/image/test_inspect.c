@@ -25,7 +25,7 @@ static void again(const char *left)
 	if (atoi(left) <= 0)
 		_exit(0);
 	(void)snprintf(less, sizeof(less), "%d", atoi(left) - 1);
-	(void)execl("/proc/self/exe", "test", less, (char *)NULL);
+	(void)execl("/proc/self/exe", "test", less, (char *)nullptr);
 	_exit(1);
 }
 
@@ -89,7 +89,7 @@ static void test_many_groups(void **state)
 	assert_true(x.sig_blocked & 1ULL << (SIGUSR1 - 1));
 	assert_true(inspect_pending(getpid(), SIGUSR1));
 	(void)signal(SIGUSR1, SIG_IGN); /* drops it */
-	assert_int_equal(sigprocmask(SIG_SETMASK, &was, NULL), 0);
+	assert_int_equal(sigprocmask(SIG_SETMASK, &was, nullptr), 0);
 	assert_int_equal(setgroups((size_t)n, before), 0);
 }
 
@@ -99,5 +99,5 @@ int main(int argc, char **argv)
 
 	if (argc == 2)
 		again(argv[1]);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

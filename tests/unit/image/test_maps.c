@@ -124,7 +124,7 @@ static void test_own(void **state)
 {
 	struct image_maps m, n;
 	const struct image_vma *v;
-	char *p = mmap(NULL, 16384, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *p = mmap(nullptr, 16384, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	struct err e;
 
 	(void)state;
@@ -205,7 +205,7 @@ static void test_gap(void **state)
 	(void)state;
 	maps_init(&a);
 	maps_init(&b);
-	assert_int_equal(maps_find_gap(&a, NULL, 0x10000, 0x20000), 0x10000);
+	assert_int_equal(maps_find_gap(&a, nullptr, 0x10000, 0x20000), 0x10000);
 	assert_int_equal(maps_append(&a, &(struct image_vma){.start = 0x20000, .end = 0x31000}), 0);
 	assert_int_equal(maps_append(&b, &(struct image_vma){.start = 0x50000, .end = 0x60000}), 0);
 	assert_int_equal(maps_find_gap(&a, &b, 0x10000, 0x10000), 0x10000);
@@ -303,13 +303,13 @@ static void test_many_files(void **state)
 static void test_read_one(void **state)
 {
 	enum { PAGES = 64 };
-	char *area = mmap(NULL, (PAGES + 2) * IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char *area = mmap(nullptr, (PAGES + 2) * IMAGE_PAGE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	int fds[2] = {memfd_create("a", 0), memfd_create("b", 0)};
 	struct image_maps kept = {0}, anew = {0};
 	unsigned seed = 1;
 
 	(void)state;
-	assert_int_equal(maps_read(&kept, getpid(), false, NULL), 0);
+	assert_int_equal(maps_read(&kept, getpid(), false, nullptr), 0);
 	for (int i = 0; i < 500; i++) {
 		size_t first = 1 + (size_t)rand_r(&seed) % (PAGES - 8), pages = 1 + (size_t)rand_r(&seed) % 8;
 		int how = rand_r(&seed);
@@ -318,7 +318,7 @@ static void test_read_one(void **state)
 		    MAP_FIXED | (how & 2 ? MAP_SHARED : MAP_PRIVATE), fds[how >> 2 & 1], (off_t)(first * IMAGE_PAGE));
 
 		assert_int_equal(maps_read_one(&kept, getpid(), (uintptr_t)at), 0);
-		assert_int_equal(maps_read(&anew, getpid(), false, NULL), 0);
+		assert_int_equal(maps_read(&anew, getpid(), false, nullptr), 0);
 		for (size_t page = 1; page <= PAGES; page++) {
 			const struct image_vma *x = maps_find(&kept, (uintptr_t)area + page * IMAGE_PAGE);
 			const struct image_vma *y = maps_find(&anew, (uintptr_t)area + page * IMAGE_PAGE);
@@ -341,5 +341,5 @@ int main(void)
 	    cmocka_unit_test(test_replace),     cmocka_unit_test(test_many_files),
 	    cmocka_unit_test(test_read_one),    cmocka_unit_test(test_joined_while_read)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -131,5 +131,5 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_by_chance), cmocka_unit_test(test_of_home),
 					   cmocka_unit_test(test_many_in_order)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

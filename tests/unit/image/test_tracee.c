@@ -51,7 +51,7 @@ static int setup(void **state)
 	(void)state;
 	assert_int_equal(pipe2(a, O_CLOEXEC), 0);
 	assert_int_equal(pipe2(b, O_CLOEXEC), 0);
-	s.memory = mmap(NULL, 16 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	s.memory = mmap(nullptr, 16 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	assert_ptr_not_equal(s.memory, MAP_FAILED);
 	memset(s.memory + 4096, 'x', 4096);
 	assert_int_equal(mprotect(s.memory + 4096, 4096, PROT_NONE), 0);
@@ -237,7 +237,7 @@ static void test_stands_before(void **state)
 	assert_int_equal(tracee_stands_before(&s.t), 0);
 	assert_int_equal(kill(s.t.pid, SIGUSR1), 0);
 	while (!tracee_any_news() && clock_mono_ns() < until)
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	assert_int_equal(tracee_stands_before(&s.t), SIGUSR1);
 	assert_int_equal(tracee_wait(&s.t, until), 0);
 	assert_int_equal(s.t.stop, TRACEE_SIGNAL);
@@ -248,7 +248,7 @@ static void test_stands_before(void **state)
 	assert_int_equal(tracee_resume(&s.t, TRACEE_CONT, 0), 0);
 	assert_int_equal(tracee_interrupt(&s.t), 0);
 	while (!tracee_any_news() && clock_mono_ns() < until)
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	assert_int_equal(tracee_stands_before(&s.t), 0); /* that stop is for no signal */
 	assert_int_equal(tracee_wait(&s.t, until), 0);
 	assert_int_equal(s.t.stop, TRACEE_EVENT);
@@ -260,7 +260,7 @@ static void test_stands_before(void **state)
 /* Our own memory stands for a guest's, whose faults nobody answers meanwhile. */
 static void test_missing_page(void **state)
 {
-	char *two = mmap(NULL, 2 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), got[2 * 4096];
+	char *two = mmap(nullptr, 2 * 4096, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), got[2 * 4096];
 	struct uffdio_register reg = {.range = {(uintptr_t)two, 2 * 4096}, .mode = UFFDIO_REGISTER_MODE_MISSING};
 	int uffd = (int)syscall(SYS_userfaultfd, O_CLOEXEC);
 	struct tracee t;
@@ -295,6 +295,6 @@ int main(void)
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -45,7 +45,7 @@ static uint64_t bytes_read(void)
 {
 	char text[400];
 
-	return file_read_small("/proc/self/io", text, sizeof(text)) > 0 ? strtoull(text + strlen("rchar:"), NULL, 10)
+	return file_read_small("/proc/self/io", text, sizeof(text)) > 0 ? strtoull(text + strlen("rchar:"), nullptr, 10)
 									: 0;
 }
 
@@ -138,5 +138,5 @@ int main(void)
 	    cmocka_unit_test(a_helper_that_stands_still_holds_up_nobody_for_long),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

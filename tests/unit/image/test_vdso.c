@@ -44,7 +44,7 @@ static int setup(void **state)
 	assert_int_equal(maps_read(&m, getpid(), false, &e), 0);
 	c.from = m.vdso_start;
 	c.n = m.vdso_end - m.vdso_start;
-	c.p = mmap(NULL, c.n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	c.p = mmap(nullptr, c.n, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	assert_ptr_not_equal(c.p, MAP_FAILED);
 	memcpy(c.p, (const void *)c.from, c.n);
 	maps_release(&m);
@@ -121,7 +121,7 @@ struct stub {
 	struct vdso_copy copy;
 	int (*gettime)(clockid_t, struct timespec *);
 	int (*day)(struct timeval *, void *);
-	ssize_t (*random)(void *, size_t, unsigned, void *, size_t); /* NULL: a kernel before 6.11 has none */
+	ssize_t (*random)(void *, size_t, unsigned, void *, size_t); /* nullptr: a kernel before 6.11 has none */
 };
 
 static struct stub make_stub(struct copy *c)
@@ -129,7 +129,7 @@ static struct stub make_stub(struct copy *c)
 	struct stub s = {0};
 	struct err e;
 
-	s.code = mmap(NULL, VDSO_STUB_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	s.code = mmap(nullptr, VDSO_STUB_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_ptr_not_equal(s.code, MAP_FAILED);
 	assert_true(vdso_stub_size <= VDSO_STUB_SIZE / 2);
 	memcpy(s.code, vdso_stub, vdso_stub_size);
@@ -176,7 +176,7 @@ static void test_stub_reads(void **state)
 		assert_int_equal(ts.tv_sec, 1000 + ours[i]);
 		assert_int_equal(ts.tv_nsec, 7654321 + ours[i]);
 	}
-	assert_int_equal(s.day(&tv, NULL), 0);
+	assert_int_equal(s.day(&tv, nullptr), 0);
 	assert_int_equal(tv.tv_sec, 1000);
 	assert_int_equal(tv.tv_usec, 7654);
 	/* Three seconds and a half, and nearly one, since the numbers were written. */
@@ -194,7 +194,7 @@ static void test_stub_reads(void **state)
 	assert_int_equal(ts.tv_nsec, 7654321);
 	for (uint64_t ns = 0; ns < NS; ns += 997) {
 		s.clock->at[CLOCK_REALTIME].nsec = ns;
-		assert_int_equal(s.day(&tv, NULL), 0);
+		assert_int_equal(s.day(&tv, nullptr), 0);
 		assert_int_equal(tv.tv_usec, ns / 1000);
 	}
 	end_stub(&s);
@@ -220,11 +220,11 @@ static void test_stub_calls(void **state)
 	assert_int_equal(s.day(&tv, &zone), 0);
 	assert_true(tv.tv_sec > 1000000);
 	assert_int_equal(zone.tz_dsttime, 0);
-	assert_int_equal(s.day(NULL, NULL), 0);
+	assert_int_equal(s.day(nullptr, nullptr), 0);
 	s.clock->seq = 3;
 	assert_int_equal(s.gettime(CLOCK_REALTIME, &ts), 0);
 	assert_true(ts.tv_sec > 1000000);
-	assert_int_equal(s.day(&tv, NULL), 0);
+	assert_int_equal(s.day(&tv, nullptr), 0);
 	assert_true(tv.tv_sec > 1000000);
 	end_stub(&s);
 }
@@ -244,7 +244,7 @@ static void test_stub_random(void **state)
 	assert_int_equal(s.random(b, sizeof(b), 0, opaque, sizeof(opaque)), sizeof(b));
 	assert_memory_not_equal(a, b, sizeof(a));
 	assert_int_equal(s.random(a, 1, 0x100, opaque, sizeof(opaque)), -EINVAL);
-	assert_int_equal(s.random(NULL, 0, 0, opaque, ~0UL), -ENOSYS); /* how large is a state? */
+	assert_int_equal(s.random(nullptr, 0, 0, opaque, ~0UL), -ENOSYS); /* how large is a state? */
 	end_stub(&s);
 }
 
@@ -280,7 +280,7 @@ static void step(pid_t pid)
 {
 	int status;
 
-	assert_int_equal(ptrace(PTRACE_SINGLESTEP, pid, NULL, NULL), 0);
+	assert_int_equal(ptrace(PTRACE_SINGLESTEP, pid, nullptr, nullptr), 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFSTOPPED(status));
 	assert_int_equal(WSTOPSIG(status), SIGTRAP);
@@ -296,7 +296,7 @@ static unsigned walk(pid_t pid, const struct stub *s, uint64_t f, uint64_t a0, u
 	uint64_t back, again = 0;
 	unsigned n = 0;
 
-	assert_int_equal(ptrace(PTRACE_GETREGS, pid, NULL, &was), 0);
+	assert_int_equal(ptrace(PTRACE_GETREGS, pid, nullptr, &was), 0);
 	was.rip = f;
 	was.rdi = a0;
 	was.rsi = a1;
@@ -306,7 +306,7 @@ static unsigned walk(pid_t pid, const struct stub *s, uint64_t f, uint64_t a0, u
 	was.rsp = (was.rsp & ~15ULL) - 1024 - 8;
 	back = (uint64_t)(uintptr_t)s->code + 0x800;
 	assert_int_equal(ptrace(PTRACE_POKEDATA, pid, (void *)was.rsp, (void *)back), 0);
-	assert_int_equal(ptrace(PTRACE_SETREGS, pid, NULL, &was), 0);
+	assert_int_equal(ptrace(PTRACE_SETREGS, pid, nullptr, &was), 0);
 	for (is = was; is.rip != back; n++) {
 		enum vdso_place place = vdso_stub_place(&s->copy, is.rip, &again);
 
@@ -320,7 +320,7 @@ static unsigned walk(pid_t pid, const struct stub *s, uint64_t f, uint64_t a0, u
 		if (place == VDSO_RETURN)
 			assert_int_equal(*(const uint8_t *)(uintptr_t)is.rip, 0xc3);
 		step(pid);
-		assert_int_equal(ptrace(PTRACE_GETREGS, pid, NULL, &is), 0);
+		assert_int_equal(ptrace(PTRACE_GETREGS, pid, nullptr, &is), 0);
 	}
 	assert_int_equal(is.rsp, was.rsp + 8);
 	return n;
@@ -329,7 +329,7 @@ static unsigned walk(pid_t pid, const struct stub *s, uint64_t f, uint64_t a0, u
 static void test_stub_place(void **state)
 {
 	struct stub s = make_stub(*state);
-	uint64_t *result = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	uint64_t *result = mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	uint64_t at = (uintptr_t)result;
 	unsigned never = 1000;
 	int status;
@@ -338,7 +338,7 @@ static void test_stub_place(void **state)
 	assert_ptr_not_equal(result, MAP_FAILED);
 	pid = fork();
 	if (pid == 0) {
-		(void)ptrace(PTRACE_TRACEME, 0, NULL, NULL);
+		(void)ptrace(PTRACE_TRACEME, 0, nullptr, nullptr);
 		(void)raise(SIGSTOP);
 		_exit(0);
 	}
@@ -359,7 +359,7 @@ static void test_stub_place(void **state)
 		assert_true(fast == (result[4] == 1002));
 		s.clock->at[CLOCK_REALTIME_COARSE].sec = 1001;
 		assert_true(walk(pid, &s, s.copy.entry[VDSO_TIME], at + 32, 0, never) >= 7);
-		assert_true((uint64_t)time(NULL) - result[4] < 60);
+		assert_true((uint64_t)time(nullptr) - result[4] < 60);
 		for (is_question = 0; s.random && is_question < 2; is_question++)
 			assert_true(walk(pid, &s, s.copy.entry[VDSO_GETRANDOM], at + 64, 8, never) > 4);
 		assert_true(fast == (result[0] == 1002 && result[1] == 7654));
@@ -432,5 +432,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_damage, setup, teardown),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -294,5 +294,5 @@ int main(void)
 	    cmocka_unit_test(test_position), cmocka_unit_test(test_long_names),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -83,7 +83,7 @@ static void helpers_start_with_a_clean_slate(void **state)
 	    "[ -z \"$SECRET\" ] || exit 1; [ \"$GODWIT_LOG\" = debug ] || exit 2; [ \"$(pwd)\" = / ] || exit 3;"
 	    "[ ! -e /proc/self/fd/77 ] || exit 4; [ -n \"$PATH\" ] || exit 5;"
 	    "[ \"$(cut -d' ' -f6 /proc/$$/stat)\" = $$ ] || exit 6; kill -TERM $$; exit 7";
-	char *argv[] = {sh, c, script, NULL};
+	char *argv[] = {sh, c, script, nullptr};
 	struct err e = {0};
 	sigset_t set;
 	int status;
@@ -94,8 +94,8 @@ static void helpers_start_with_a_clean_slate(void **state)
 	assert_int_equal(dup2(0, 77), 77);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL); /* as the launcher does for its signalfd */
-	pid = spawn_helper(argv, false, NULL, &e);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr); /* as the launcher does for its signalfd */
+	pid = spawn_helper(argv, false, nullptr, &e);
 	(void)close(77);
 	assert_true(pid > 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -108,21 +108,21 @@ static void helpers_start_with_a_clean_slate(void **state)
 static uint64_t rights_of(bool users)
 {
 	char sh[] = "/bin/sh", c[] = "-c", script[200], name[] = "/tmp/godwit-rights-XXXXXX", text[64] = "";
-	char *argv[] = {sh, c, script, NULL};
+	char *argv[] = {sh, c, script, nullptr};
 	struct err e = {0};
 	int status, fd = mkstemp(name);
 	pid_t pid;
 
 	assert_true(fd >= 0);
 	(void)snprintf(script, sizeof(script), "sed -n 's/^CapBnd:.//p' /proc/self/status >%s", name);
-	pid = spawn_helper(argv, users, NULL, &e);
+	pid = spawn_helper(argv, users, nullptr, &e);
 	assert_true(pid > 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_int_equal(status, 0);
 	assert_true(read(fd, text, sizeof(text) - 1) > 0);
 	(void)close(fd);
 	assert_int_equal(unlink(name), 0);
-	return strtoull(text, NULL, 16);
+	return strtoull(text, nullptr, 16);
 }
 
 static void commands_of_users_have_all_rights_and_helpers_few(void **state)
@@ -140,12 +140,12 @@ static void commands_of_users_have_all_rights_and_helpers_few(void **state)
 static void a_program_that_is_not_there_is_told(void **state)
 {
 	char path[] = "/nonexistent/godwit-agent";
-	char *argv[] = {path, NULL};
+	char *argv[] = {path, nullptr};
 	struct err e = {0};
 
-	assert_int_equal(spawn_helper(argv, false, NULL, &e), -ENOENT);
+	assert_int_equal(spawn_helper(argv, false, nullptr, &e), -ENOENT);
 	assert_non_null(strstr(e.text, path));
-	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* no child is left */
+	assert_int_equal(waitpid(-1, nullptr, WNOHANG), -1); /* no child is left */
 	assert_int_equal(spawn_find("godwit-nothing", path, sizeof(path), &e), -ENOENT);
 }
 
@@ -153,7 +153,7 @@ static void a_program_that_is_not_there_is_told(void **state)
 static void a_helper_enters_its_group_or_does_not_start(void **state)
 {
 	char sh[] = "/bin/sh", c[] = "-c", script[] = "exit 0", name[] = "/tmp/godwit-group-XXXXXX", text[8] = "";
-	char *argv[] = {sh, c, script, NULL};
+	char *argv[] = {sh, c, script, nullptr};
 	struct err e = {0};
 	int status, fd = mkstemp(name);
 	pid_t pid;
@@ -167,7 +167,7 @@ static void a_helper_enters_its_group_or_does_not_start(void **state)
 	(void)close(fd);
 	assert_int_equal(unlink(name), 0);
 	assert_int_equal(spawn_helper(argv, false, name, &e), -ENOENT);
-	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
+	assert_int_equal(waitpid(-1, nullptr, WNOHANG), -1);
 }
 
 /* ---- this program as a zygote ----------------------------------------------------------------------------------- */
@@ -202,7 +202,7 @@ static int looked_at(int argc, char **argv)
 static void a_zygote_forks_children_of_the_launcher(void **state)
 {
 	char self[512], word[] = "child", parent[24], sh[] = "/bin/sh", c[] = "-c", script[] = "exit 3";
-	char *argv[] = {self, word, parent, NULL}, *other[] = {sh, c, script, NULL};
+	char *argv[] = {self, word, parent, nullptr}, *other[] = {sh, c, script, nullptr};
 	struct zygote z = {0}, none = {0};
 	struct err e = {0};
 	int status, i, fd = -1;
@@ -217,7 +217,7 @@ static void a_zygote_forks_children_of_the_launcher(void **state)
 	spawn_zygote(&z, self);
 	assert_int_equal(z.fd, fd);
 	for (i = 0; i < 3; i++) {
-		pid = spawn_by_zygote(&z, argv, NULL, &e);
+		pid = spawn_by_zygote(&z, argv, nullptr, &e);
 		assert_true(pid > 0);
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_int_equal(WIFEXITED(status) ? WEXITSTATUS(status) : 0, 0);
@@ -229,16 +229,16 @@ static void a_zygote_forks_children_of_the_launcher(void **state)
 	/* one that knows nothing of this is started once to be one, and then executed */
 	for (i = 0; i < 1000 && !none.useless; i++) {
 		spawn_zygote(&none, sh);
-		(void)poll(NULL, 0, 10);
+		(void)poll(nullptr, 0, 10);
 	}
 	assert_true(none.useless && none.fd < 0);
 	for (i = 0; i < 2; i++) {
-		pid = spawn_by_zygote(&none, other, NULL, &e);
+		pid = spawn_by_zygote(&none, other, nullptr, &e);
 		assert_true(pid > 0 && none.useless);
 		assert_int_equal(waitpid(pid, &status, 0), pid);
 		assert_int_equal(WEXITSTATUS(status), 3);
 	}
-	while (waitpid(-1, NULL, 0) > 0)
+	while (waitpid(-1, nullptr, 0) > 0)
 		;
 }
 
@@ -276,7 +276,7 @@ static void make_group_or_skip(void)
 static void zygote_starts_one_in_group(const char *file)
 {
 	char self[512] = "", word[] = "child", parent[24], path[40], groups[4096];
-	char *argv[] = {self, word, parent, NULL};
+	char *argv[] = {self, word, parent, nullptr};
 	struct zygote z = {0};
 	struct err e = {0};
 	siginfo_t end;
@@ -290,7 +290,7 @@ static void zygote_starts_one_in_group(const char *file)
 	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
 	assert_true(file_read_small(path, groups, sizeof(groups)) > 0);
 	(void)close(z.fd);
-	while (waitpid(-1, NULL, 0) > 0)
+	while (waitpid(-1, nullptr, 0) > 0)
 		;
 	assert_int_equal(end.si_status, SIGUSR1);
 	assert_non_null(strstr(groups, strrchr(group_dir, '/')));
@@ -333,7 +333,7 @@ static void one_that_is_killed_at_its_birth_is_made_again(void **state)
 	if (fork() == 0) {
 		(void)alarm(20);
 		while (!group_has_members())
-			(void)poll(NULL, 0, 1);
+			(void)poll(nullptr, 0, 1);
 		_exit(file_write(in_group("cgroup.kill"), "1", 1) < 0 ||
 		      file_write(in_group("cgroup.freeze"), "0", 1) < 0);
 	}
@@ -579,5 +579,5 @@ int main(int argc, char **argv)
 	zygote_begin(&argc, &argv, warm);
 	if (argc == 3)
 		return looked_at(argc, argv);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -90,7 +90,7 @@ void seem_slow(struct link *l)
 struct link_identity *make_identity(const struct keys_pair *ca, const char *name)
 {
 	_cleanup_(keys_pair_release) struct keys_pair node = {0};
-	struct link_identity *id = NULL;
+	struct link_identity *id = nullptr;
 	struct err e = {0};
 
 	assert_int_equal(keys_make_node(&node, ca, name, &e), 0);

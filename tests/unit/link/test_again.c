@@ -97,7 +97,7 @@ static void yard_step(struct yard *y)
 	struct wire_helper_link m = {.link_id = 0x17};
 	uint8_t preamble[WIRE_PREAMBLE_SIZE];
 	struct buf b;
-	int fd = accept4(y->helpers, NULL, NULL, SOCK_CLOEXEC);
+	int fd = accept4(y->helpers, nullptr, nullptr, SOCK_CLOEXEC);
 
 	if (fd >= 0)
 		answer(y, fd);
@@ -105,7 +105,7 @@ static void yard_step(struct yard *y)
 		(void)close(take_fd(&y->asks[1])); /* it has what it wanted */
 	if (y->asks[1] < 0 && !y->refuses)
 		return;
-	fd = accept4(y->port_fd, NULL, NULL, SOCK_CLOEXEC);
+	fd = accept4(y->port_fd, nullptr, nullptr, SOCK_CLOEXEC);
 	if (fd < 0)
 		return;
 	if (y->refuses) {
@@ -130,7 +130,7 @@ static void begin(struct yard *y, struct end ends[2], bool compress)
 
 	yard_open(y);
 	client = sock_connect_tcp("127.0.0.1", y->port, clock_mono_ns() + TEST_NS, &e);
-	server = accept4(y->port_fd, NULL, NULL, SOCK_CLOEXEC);
+	server = accept4(y->port_fd, nullptr, nullptr, SOCK_CLOEXEC);
 	assert_true(client >= 0 && server >= 0);
 	memset(ends, 0, 2 * sizeof(*ends));
 	assert_int_equal(link_new_psk(&ends[0].link, client, false, "0000000000000017", test_psk, 32, &e), 0);
@@ -195,7 +195,7 @@ static void step(struct yard *y, struct end *e)
 	int room = SOCKET_ROOM;
 
 	(void)setsockopt(link_fd(e->link), SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
-	(void)!link_flush(e->link, NULL);
+	(void)!link_flush(e->link, nullptr);
 	if (random() % 3)
 		hear(e);
 	(void)link_look(e->link);
@@ -321,7 +321,7 @@ static void other_end_is_no_more(void **state)
 
 	begin(&y, ends, false);
 	say(&ends[1], SOCKET_ROOM);
-	assert_int_equal(link_flush(ends[1].link, NULL), 0);
+	assert_int_equal(link_flush(ends[1].link, nullptr), 0);
 	again_cut(ends[1].link);
 	link_free(take_ptr(ends[1].link));
 	y.refuses = true;
@@ -348,7 +348,7 @@ static void closed_in_order(void **state)
 
 	begin(&y, ends, false);
 	say(&ends[1], SOCKET_ROOM);
-	assert_int_equal(link_flush(ends[1].link, NULL), 0);
+	assert_int_equal(link_flush(ends[1].link, nullptr), 0);
 	link_free(take_ptr(ends[1].link));
 	assert_int_equal(link_recv_wait(ends[0].link, clock_mono_ns() + TEST_NS, &h, &body, &e), 1);
 	assert_int_equal(link_recv_wait(ends[0].link, clock_mono_ns() + TEST_NS, &h, &body, &e), -EPIPE);
@@ -363,5 +363,5 @@ int main(void)
 	    cmocka_unit_test(other_end_is_no_more),    cmocka_unit_test(closed_in_order),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

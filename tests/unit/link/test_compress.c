@@ -41,7 +41,7 @@ static int next(struct pair *p, struct wire_header *h, const uint8_t **body)
 	int r = 0;
 
 	for (int i = 0; !r && i < 1000; i++) {
-		(void)!link_flush(p->client, NULL);
+		(void)!link_flush(p->client, nullptr);
 		r = link_recv(p->server, h, body, &p->server_err);
 	}
 	return r;
@@ -85,7 +85,7 @@ static void frames_keep_their_order(void **state)
 	for (size_t i = 0; i < 2 * ARRAY_SIZE(sizes); i++) {
 		put(link_out(p.client), i % 2 ? text : noise, sizes[i % ARRAY_SIZE(sizes)]);
 		if (i % 5 == 0)
-			(void)!link_flush(p.client, NULL);
+			(void)!link_flush(p.client, nullptr);
 	}
 	for (size_t i = 0; i < 2 * ARRAY_SIZE(sizes); i++)
 		expect(&p, i % 2 ? text : noise, sizes[i % ARRAY_SIZE(sizes)]);
@@ -100,7 +100,7 @@ static void frames_are_not_compressed_together(void **state)
 	open_offering(&p, true, true);
 	for (int i = 0; i < 2; i++)
 		put(link_out(p.client), noise, n);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	assert_true(link_bytes_sent(p.client) > 2 * n);
 	pair_close(&p);
 }
@@ -162,9 +162,9 @@ static void end_between_parts_is_no_goodbye(void **state)
 	open_offering(&p, true, true);
 	put(&frame, text, 100);
 	put_part(link_out(p.client), 0, frame.data, 50);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	link_free(take_ptr(p.client));
-	assert_int_equal(link_recv(p.server, &h, &body, NULL), -ECONNRESET);
+	assert_int_equal(link_recv(p.server, &h, &body, nullptr), -ECONNRESET);
 	pair_close(&p);
 }
 
@@ -178,5 +178,5 @@ int main(void)
 	    cmocka_unit_test(end_between_parts_is_no_goodbye),
 	};
 
-	return cmocka_run_group_tests(tests, fill, NULL);
+	return cmocka_run_group_tests(tests, fill, nullptr);
 }

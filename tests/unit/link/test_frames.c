@@ -36,7 +36,7 @@ static void expect_nothing(struct link *l)
 	struct wire_header h;
 	const uint8_t *body;
 
-	assert_int_equal(link_recv(l, &h, &body, NULL), 0);
+	assert_int_equal(link_recv(l, &h, &body, nullptr), 0);
 	assert_false(link_pending(l));
 }
 
@@ -50,8 +50,8 @@ static void both_ways(void **state)
 		append_ping(p.client, i);
 	append_ping(p.server, 77);
 	assert_int_equal(link_events(p.client), EPOLLIN | EPOLLOUT);
-	assert_int_equal(link_flush(p.client, NULL), 0);
-	assert_int_equal(link_flush(p.server, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
+	assert_int_equal(link_flush(p.server, nullptr), 0);
 	assert_int_equal(link_events(p.client), EPOLLIN);
 	expect_ping(p.server, 0);
 	assert_true(link_pending(p.server)); /* the others have left the socket already */
@@ -76,7 +76,7 @@ static void bytes_of_a_frame(void **state)
 	assert_int_equal(wire_link_ping_encode(&(struct wire_link_ping){.id = 6}, &frame), 0);
 	for (size_t i = 0; i < frame.len; i++) {
 		assert_int_equal(buf_append(link_out(p.client), buf_head(&frame) + i, 1), 0);
-		assert_int_equal(link_flush(p.client, NULL), 0);
+		assert_int_equal(link_flush(p.client, nullptr), 0);
 		if (i + 1 == frame.len / 2)
 			expect_ping(p.server, 5);
 		else if (i + 1 < frame.len)
@@ -106,27 +106,27 @@ static void bytes_of_the_stream(void **state)
 
 	socket_pair(left);
 	socket_pair(right);
-	assert_int_equal(link_new_psk(&p.client, left[0], false, "a move", test_psk, 32, NULL), 0);
-	assert_int_equal(link_new_psk(&p.server, right[1], true, "a move", test_psk, 32, NULL), 0);
+	assert_int_equal(link_new_psk(&p.client, left[0], false, "a move", test_psk, 32, nullptr), 0);
+	assert_int_equal(link_new_psk(&p.server, right[1], true, "a move", test_psk, 32, nullptr), 0);
 	link_set_accept(p.server, WIRE_FROM_SHEPHERD);
 	p.client_result = p.server_result = -EAGAIN;
 	for (int i = 0; i < 10000 && got < 3; i++) {
 		if (p.client_result == -EAGAIN) {
-			p.client_result = link_handshake(p.client, NULL);
+			p.client_result = link_handshake(p.client, nullptr);
 			if (p.client_result == 0) {
 				for (uint64_t id = 0; id < 3; id++)
 					append_ping(p.client, id);
-				assert_int_equal(link_flush(p.client, NULL), 0);
+				assert_int_equal(link_flush(p.client, nullptr), 0);
 			}
 		}
 		(void)carry(left[1], right[0], 1);
 		(void)carry(right[0], left[1], 1);
 		if (p.server_result == -EAGAIN) {
-			p.server_result = link_handshake(p.server, NULL);
+			p.server_result = link_handshake(p.server, nullptr);
 		} else {
 			struct wire_header h;
 			const uint8_t *body;
-			int r = link_recv(p.server, &h, &body, NULL);
+			int r = link_recv(p.server, &h, &body, nullptr);
 
 			assert_in_range(r, 0, 1);
 			got += r;
@@ -173,10 +173,10 @@ static void bulk(void **state)
 			m.data = (struct wire_bytes){page, MIB};
 			assert_int_equal(wire_image_pages_encode(&m, link_out(p.client)), 0);
 		}
-		r = link_flush(p.client, NULL);
+		r = link_flush(p.client, nullptr);
 		assert_true(r == 0 || r == -EAGAIN);
 		assert_int_equal(!!(link_events(p.client) & EPOLLOUT), r == -EAGAIN);
-		while ((r = link_recv(p.server, &h, &body, NULL)) == 1) {
+		while ((r = link_recv(p.server, &h, &body, nullptr)) == 1) {
 			assert_int_equal(wire_image_pages_decode(&m, body, h.length), 0);
 			fill(expected, MIB, got);
 			assert_int_equal(m.addr, got++);
@@ -186,7 +186,7 @@ static void bulk(void **state)
 		assert_int_equal(r, 0);
 		assert_true(link_out(p.client)->len || got == queued); /* nothing is held back */
 	}
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	expect_nothing(p.server);
 	pair_close(&p);
 }
@@ -194,7 +194,7 @@ static void bulk(void **state)
 static void send_raw(struct link *l, const void *bytes, size_t n)
 {
 	assert_int_equal(buf_append(link_out(l), bytes, n), 0);
-	assert_int_equal(link_flush(l, NULL), 0);
+	assert_int_equal(link_flush(l, nullptr), 0);
 }
 
 /* The server must refuse these bytes at once, with the good frame before them delivered. */
@@ -211,9 +211,9 @@ static void expect_refused(const uint8_t *bytes, size_t n)
 	assert_int_equal(link_recv(p.server, &h, &body, &p.server_err), -EPROTO);
 	assert_true(p.server_err.text[0]);
 	append_ping(p.client, 2);
-	(void)!link_flush(p.client, NULL);
-	assert_int_equal(link_recv(p.server, &h, &body, NULL), -EPROTO); /* stays so */
-	assert_int_equal(link_flush(p.server, NULL), -EPROTO);
+	(void)!link_flush(p.client, nullptr);
+	assert_int_equal(link_recv(p.server, &h, &body, nullptr), -EPROTO); /* stays so */
+	assert_int_equal(link_flush(p.server, nullptr), -EPROTO);
 	pair_close(&p);
 }
 
@@ -246,8 +246,8 @@ static void nobody_at_first(void **state)
 	pair_open(&p);
 	link_set_accept(p.server, 0);
 	append_ping(p.client, 1);
-	assert_int_equal(link_flush(p.client, NULL), 0);
-	assert_int_equal(link_recv(p.server, &h, &body, NULL), -EPROTO);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
+	assert_int_equal(link_recv(p.server, &h, &body, nullptr), -EPROTO);
 	pair_close(&p);
 }
 
@@ -262,7 +262,7 @@ static void changed_record(void **state)
 
 	pair_open(&p);
 	append_ping(p.client, 1);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	fd = link_fd(p.server);
 	n = recv(fd, record, sizeof(record), 0);
 	assert_in_range(n, 50, 255);
@@ -282,12 +282,12 @@ static void end_in_order(void **state)
 
 	pair_open(&p);
 	append_ping(p.client, 1);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	link_free(p.client);
-	p.client = NULL;
+	p.client = nullptr;
 	expect_ping(p.server, 1);
 	assert_int_equal(link_recv(p.server, &h, &body, &p.server_err), -EPIPE);
-	assert_int_equal(link_recv_wait(p.server, clock_mono_ns() + TEST_NS, &h, &body, NULL), -EPIPE);
+	assert_int_equal(link_recv_wait(p.server, clock_mono_ns() + TEST_NS, &h, &body, nullptr), -EPIPE);
 	pair_close(&p);
 }
 
@@ -304,7 +304,7 @@ static void end_in_a_message(void **state)
 	send_raw(p.client, buf_head(&frame), frame.len - 1);
 	buf_release(&frame);
 	link_free(p.client);
-	p.client = NULL;
+	p.client = nullptr;
 	assert_int_equal(link_recv(p.server, &h, &body, &p.server_err), -ECONNRESET);
 	pair_close(&p);
 }
@@ -322,7 +322,7 @@ static void end_without_goodbye(void **state)
 
 	pair_open(&p);
 	link_free(p.server);
-	p.server = NULL;
+	p.server = nullptr;
 	append_ping(p.client, 1);
 	assert_int_equal(link_flush(p.client, &p.client_err), 0); /* and no SIGPIPE */
 	assert_int_equal(link_recv(p.client, &h, &body, &p.client_err), -EPIPE);
@@ -337,27 +337,27 @@ static void reset_behind_messages(int fds[2])
 	const uint8_t *body;
 	struct pair p = {0};
 
-	assert_int_equal(link_new_psk(&p.client, fds[0], false, "a move", test_psk, LINK_PSK_SIZE, NULL), 0);
-	assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, LINK_PSK_SIZE, NULL), 0);
+	assert_int_equal(link_new_psk(&p.client, fds[0], false, "a move", test_psk, LINK_PSK_SIZE, nullptr), 0);
+	assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, LINK_PSK_SIZE, nullptr), 0);
 	pair_handshake(&p);
 	assert_int_equal(p.client_result | p.server_result, 0);
 	link_set_accept(p.server, WIRE_FROM_SHEPHERD);
 	append_ping(p.server, 9);
-	assert_int_equal(link_flush(p.server, NULL), 0);
+	assert_int_equal(link_flush(p.server, nullptr), 0);
 	for (uint64_t i = 0; i < 1000; i++)
 		append_ping(p.client, i);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	assert_int_equal(close(link_fd(p.client)), 0);
 	for (int i = 0; i < 3; i++) {
 		append_ping(p.server, 10);
-		assert_int_equal(link_flush_wait(p.server, clock_mono_ns() + TEST_NS, NULL), 0);
+		assert_int_equal(link_flush_wait(p.server, clock_mono_ns() + TEST_NS, nullptr), 0);
 	}
 	assert_int_equal(link_out(p.server)->len, 0);
 	for (uint64_t i = 0; i < 1000; i++)
 		expect_ping(p.server, i);
 	assert_int_equal(link_recv(p.server, &h, &body, &p.server_err), -ECONNRESET);
 	append_ping(p.server, 11);
-	assert_int_equal(link_flush(p.server, NULL), -ECONNRESET);
+	assert_int_equal(link_flush(p.server, nullptr), -ECONNRESET);
 	assert_int_equal(open("/dev/null", O_RDWR), fds[0]); /* which link_free() closes */
 	pair_close(&p);
 }
@@ -372,7 +372,7 @@ static void reset(void **state)
 	assert_int_equal(listen(fd, 1) | getsockname(fd, (struct sockaddr *)&a, &len), 0);
 	fds[0] = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(connect(fds[0], (struct sockaddr *)&a, len), 0);
-	fds[1] = accept(fd, NULL, NULL);
+	fds[1] = accept(fd, nullptr, nullptr);
 	reset_behind_messages(fds);
 	assert_int_equal(close(fd), 0);
 	socket_pair(fds);
@@ -400,15 +400,15 @@ static void deadlines(void **state)
 	assert_int_equal(link_flush_wait(p.client, begin + 20 * NSEC_PER_MSEC, &p.client_err), -ETIMEDOUT);
 	assert_true(clock_mono_ns() >= begin + 20 * NSEC_PER_MSEC);
 	for (unsigned i = 0; i < 16;) {
-		int r = link_flush(p.client, NULL);
+		int r = link_flush(p.client, nullptr);
 
 		assert_true(r == 0 || r == -EAGAIN);
-		while ((r = link_recv(p.server, &h, &body, NULL)) == 1)
+		while ((r = link_recv(p.server, &h, &body, nullptr)) == 1)
 			i++;
 		assert_int_equal(r, 0);
 	}
 	append_ping(p.client, 9);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	expect_ping(p.server, 9);
 	pair_close(&p);
 }
@@ -423,16 +423,17 @@ static bool send_then_read(struct link *l)
 	struct wire_header h;
 	const uint8_t *body;
 
-	if (link_recv_wait(l, deadline, &h, &body, NULL) != 1)
+	if (link_recv_wait(l, deadline, &h, &body, nullptr) != 1)
 		return false;
 	for (m.addr = 0; m.addr < 16; m.addr++) {
 		if (wire_image_pages_encode(&m, link_out(l)) < 0)
 			return false;
 	}
-	if (link_flush_wait(l, deadline, NULL) < 0 || wire_link_ping_decode(&ping, body, h.length) < 0 || ping.id != 7)
+	if (link_flush_wait(l, deadline, nullptr) < 0 || wire_link_ping_decode(&ping, body, h.length) < 0 ||
+	    ping.id != 7)
 		return false;
 	for (unsigned i = 0; i < 16; i++) {
-		if (link_recv_wait(l, deadline, &h, &body, NULL) != 1 ||
+		if (link_recv_wait(l, deadline, &h, &body, nullptr) != 1 ||
 		    wire_image_pages_decode(&m, body, h.length) < 0 || m.addr != i)
 			return false;
 	}
@@ -448,8 +449,8 @@ static void both_wait_to_send(void **state)
 	pair_open(&p);
 	append_ping(p.client, 7);
 	append_ping(p.server, 7);
-	assert_int_equal(link_flush(p.client, NULL), 0);
-	assert_int_equal(link_flush(p.server, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
+	assert_int_equal(link_flush(p.server, nullptr), 0);
 	pid = fork();
 	if (pid == 0)
 		_exit(!send_then_read(p.client));
@@ -470,10 +471,10 @@ static void came_while_sending(void **state)
 	pair_open(&p);
 	expect_nothing(p.client);
 	append_ping(p.server, 7);
-	assert_int_equal(link_flush(p.server, NULL), 0);
+	assert_int_equal(link_flush(p.server, nullptr), 0);
 	for (unsigned i = 0; i < 16; i++)
 		assert_int_equal(wire_image_pages_encode(&m, link_out(p.client)), 0);
-	assert_int_equal(link_flush_wait(p.client, 0, NULL), -ETIMEDOUT);
+	assert_int_equal(link_flush_wait(p.client, 0, nullptr), -ETIMEDOUT);
 	assert_true(link_pending(p.client));
 	expect_ping(p.client, 7);
 	assert_false(link_pending(p.client));
@@ -517,5 +518,5 @@ int main(void)
 	    cmocka_unit_test(reset),
 	};
 
-	return cmocka_run_group_tests_name("link-frames", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("link-frames", tests, nullptr, nullptr);
 }

@@ -14,7 +14,7 @@ static void psk_ok(void **state)
 
 	pair_open(&p);
 	assert_string_equal(link_peer_name(p.client), "");
-	assert_int_equal(link_handshake(p.client, NULL), 0); /* again is harmless */
+	assert_int_equal(link_handshake(p.client, nullptr), 0); /* again is harmless */
 	pair_close(&p);
 }
 
@@ -30,9 +30,9 @@ static void psk_refused(const uint8_t *psk, const char *identity)
 	assert_int_equal(p.client_result, -EKEYREJECTED);
 	assert_true(p.client_err.text[0] && p.server_err.text[0]);
 	/* The error stays, and nothing can be got past it. */
-	assert_int_equal(link_handshake(p.server, NULL), -EKEYREJECTED);
-	assert_int_equal(link_recv(p.server, &h, &body, NULL), -EKEYREJECTED);
-	assert_int_equal(link_flush(p.client, NULL), -EKEYREJECTED);
+	assert_int_equal(link_handshake(p.server, nullptr), -EKEYREJECTED);
+	assert_int_equal(link_recv(p.server, &h, &body, nullptr), -EKEYREJECTED);
+	assert_int_equal(link_flush(p.client, nullptr), -EKEYREJECTED);
 	pair_close(&p);
 }
 
@@ -52,18 +52,18 @@ static void psk_wrong_identity(void **state)
 
 static void psk_impossible(void **state)
 {
-	struct link *l = NULL;
+	struct link *l = nullptr;
 	char name[200];
 	int fds[2];
 
 	socket_pair(fds);
 	memset(name, 'x', sizeof(name));
 	name[sizeof(name) - 1] = '\0';
-	assert_int_equal(link_new_psk(&l, fds[0], true, "", test_psk, 32, NULL), -EINVAL);
-	assert_int_equal(link_new_psk(&l, fds[0], true, name, test_psk, 32, NULL), -EINVAL);
-	assert_int_equal(link_new_psk(&l, fds[0], true, "x", test_psk, LINK_PSK_MIN - 1, NULL), -EINVAL);
-	assert_int_equal(link_new_psk(&l, fds[0], true, "x", test_psk, LINK_PSK_MAX + 1, NULL), -EINVAL);
-	assert_int_equal(link_new_psk(&l, 100000, true, "x", test_psk, 32, NULL), -EBADF);
+	assert_int_equal(link_new_psk(&l, fds[0], true, "", test_psk, 32, nullptr), -EINVAL);
+	assert_int_equal(link_new_psk(&l, fds[0], true, name, test_psk, 32, nullptr), -EINVAL);
+	assert_int_equal(link_new_psk(&l, fds[0], true, "x", test_psk, LINK_PSK_MIN - 1, nullptr), -EINVAL);
+	assert_int_equal(link_new_psk(&l, fds[0], true, "x", test_psk, LINK_PSK_MAX + 1, nullptr), -EINVAL);
+	assert_int_equal(link_new_psk(&l, 100000, true, "x", test_psk, 32, nullptr), -EBADF);
 	assert_null(l);
 	assert_int_equal(close(fds[0]), 0); /* still the caller's */
 	assert_int_equal(close(fds[1]), 0);
@@ -79,7 +79,7 @@ static int clusters_setup(void **state)
 	static struct clusters c;
 
 	c = (struct clusters){0};
-	if (keys_make_cluster(&c.ours, NULL) < 0 || keys_make_cluster(&c.theirs, NULL) < 0)
+	if (keys_make_cluster(&c.ours, nullptr) < 0 || keys_make_cluster(&c.theirs, nullptr) < 0)
 		return -1;
 	c.ant = make_identity(&c.ours, "ant");
 	c.bee = make_identity(&c.ours, "bee");
@@ -131,7 +131,7 @@ static void cert_foreign_server(void **state)
 static int credulous_client(struct clusters *c, const struct keys_pair *shows, int version, struct err *e)
 {
 	SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
-	struct link *server = NULL;
+	struct link *server = nullptr;
 	int fds[2], r = -EAGAIN;
 	SSL *ssl;
 
@@ -139,8 +139,8 @@ static int credulous_client(struct clusters *c, const struct keys_pair *shows, i
 	SSL_CTX_set_max_proto_version(ctx, version);
 	if (shows) {
 		BIO *bx = BIO_new_mem_buf(shows->cert, -1), *bk = BIO_new_mem_buf(shows->key, -1);
-		X509 *x = PEM_read_bio_X509(bx, NULL, NULL, NULL);
-		EVP_PKEY *k = PEM_read_bio_PrivateKey(bk, NULL, NULL, NULL);
+		X509 *x = PEM_read_bio_X509(bx, nullptr, nullptr, nullptr);
+		EVP_PKEY *k = PEM_read_bio_PrivateKey(bk, nullptr, nullptr, nullptr);
 
 		assert_int_equal(SSL_CTX_use_certificate(ctx, x), 1);
 		assert_int_equal(SSL_CTX_use_PrivateKey(ctx, k), 1);
@@ -173,13 +173,13 @@ static void cert_credulous_client(void **state)
 	struct clusters *c = *state;
 	struct err e = {0};
 
-	assert_int_equal(keys_make_node(&ours, &c->ours, "bee", NULL), 0);
-	assert_int_equal(keys_make_node(&theirs, &c->theirs, "bee", NULL), 0);
+	assert_int_equal(keys_make_node(&ours, &c->ours, "bee", nullptr), 0);
+	assert_int_equal(keys_make_node(&theirs, &c->theirs, "bee", nullptr), 0);
 	assert_int_equal(credulous_client(c, &ours, TLS1_3_VERSION, &e), 0);
 	assert_int_equal(credulous_client(c, &theirs, TLS1_3_VERSION, &e), -EKEYREJECTED);
 	assert_int_equal(credulous_client(c, &c->theirs, TLS1_3_VERSION, &e), -EKEYREJECTED);
 	assert_int_equal(credulous_client(c, &c->ours, TLS1_3_VERSION, &e), -EKEYREJECTED); /* the cluster is no node */
-	assert_int_equal(credulous_client(c, NULL, TLS1_3_VERSION, &e), -EKEYREJECTED);
+	assert_int_equal(credulous_client(c, nullptr, TLS1_3_VERSION, &e), -EKEYREJECTED);
 	assert_int_equal(credulous_client(c, &ours, TLS1_2_VERSION, &e), -EPROTO);
 }
 
@@ -190,16 +190,16 @@ static void cert_against_psk(void **state)
 	struct pair p = {0};
 
 	socket_pair(fds);
-	assert_int_equal(link_new_psk(&p.client, fds[0], false, "a move", test_psk, 32, NULL), 0);
-	assert_int_equal(link_new_cert(&p.server, fds[1], true, c->ant, NULL), 0);
+	assert_int_equal(link_new_psk(&p.client, fds[0], false, "a move", test_psk, 32, nullptr), 0);
+	assert_int_equal(link_new_cert(&p.server, fds[1], true, c->ant, nullptr), 0);
 	pair_handshake(&p);
 	assert_int_equal(p.client_result, -EKEYREJECTED);
 	assert_true(p.server_result < 0 && p.server_result != -EAGAIN);
 	pair_close(&p);
 
 	socket_pair(fds);
-	assert_int_equal(link_new_cert(&p.client, fds[0], false, c->ant, NULL), 0);
-	assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, 32, NULL), 0);
+	assert_int_equal(link_new_cert(&p.client, fds[0], false, c->ant, nullptr), 0);
+	assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, 32, nullptr), 0);
 	pair_handshake(&p);
 	assert_int_equal(p.server_result, -EKEYREJECTED);
 	assert_int_equal(p.client_result, -EKEYREJECTED);
@@ -234,14 +234,14 @@ static void greeting_changed(void **state)
 		int fds[2];
 
 		pair_psk(&p, test_psk, "a move");
-		assert_int_equal(link_handshake(p.client, NULL), -EAGAIN);
+		assert_int_equal(link_handshake(p.client, nullptr), -EAGAIN);
 		socket_pair(fds);
 		/* The server gets a socket of its own, on which we play the client. */
 		n = recv(link_fd(p.server), hello, sizeof(hello), 0);
 		assert_in_range(n, 100, sizeof(hello) - 1);
 		hello[at] ^= 0x10;
 		link_free(p.server);
-		assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, 32, NULL), 0);
+		assert_int_equal(link_new_psk(&p.server, fds[1], true, "a move", test_psk, 32, nullptr), 0);
 		assert_int_equal(send(fds[0], hello, (size_t)n, 0), n);
 		assert_int_equal(shutdown(fds[0], SHUT_WR), 0);
 		p.server_result = link_handshake(p.server, &p.server_err);
@@ -261,14 +261,14 @@ static void peer_gone(void **state)
 
 	pair_psk(&p, test_psk, "a move");
 	link_free(p.client);
-	p.client = NULL;
+	p.client = nullptr;
 	assert_int_equal(link_handshake(p.server, &p.server_err), -ECONNRESET);
 	pair_close(&p);
 
 	/* Writing to nobody: an error, not SIGPIPE, which would end this program. */
 	pair_psk(&p, test_psk, "a move");
 	link_free(p.server);
-	p.server = NULL;
+	p.server = nullptr;
 	assert_int_equal(link_handshake(p.client, &p.client_err), -ECONNRESET);
 	pair_close(&p);
 }
@@ -296,11 +296,11 @@ static void not_before_handshake(void **state)
 	struct pair p;
 
 	pair_psk(&p, test_psk, "a move");
-	assert_int_equal(link_recv(p.client, &h, &body, NULL), -ENOTCONN);
+	assert_int_equal(link_recv(p.client, &h, &body, nullptr), -ENOTCONN);
 	assert_int_equal(wire_go_encode(&(struct wire_go){0}, link_out(p.client)), 0);
-	assert_int_equal(link_flush(p.client, NULL), -ENOTCONN);
+	assert_int_equal(link_flush(p.client, nullptr), -ENOTCONN);
 	pair_handshake(&p);
-	assert_int_equal(link_flush(p.client, NULL), 0);
+	assert_int_equal(link_flush(p.client, nullptr), 0);
 	pair_close(&p);
 }
 
@@ -322,5 +322,5 @@ int main(void)
 	    cmocka_unit_test(not_before_handshake),
 	};
 
-	return cmocka_run_group_tests_name("link-handshake", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("link-handshake", tests, nullptr, nullptr);
 }

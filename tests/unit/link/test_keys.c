@@ -28,7 +28,7 @@ static int dir_teardown(void **state)
 {
 	struct dir *d = *state;
 
-	int r = keys_forget(d->path, NULL);
+	int r = keys_forget(d->path, nullptr);
 
 	return r < 0 ? r : rmdir(d->path); /* fails when anything else was left there */
 }
@@ -41,7 +41,7 @@ static void path_of(char *ret, size_t cap, const struct dir *d, const char *file
 static X509 *parse(const char *pem)
 {
 	BIO *b = BIO_new_mem_buf(pem, -1);
-	X509 *x = PEM_read_bio_X509(b, NULL, NULL, NULL);
+	X509 *x = PEM_read_bio_X509(b, nullptr, nullptr, nullptr);
 
 	BIO_free(b);
 	assert_non_null(x);
@@ -81,7 +81,7 @@ static void texts(void **state)
 	/* A node may not make nodes, and the halves of two clusters make none. */
 	assert_int_equal(keys_make_node(&mixed, &node, "bee", &e), -EINVAL);
 	assert_int_equal(keys_make_node(&mixed, &(struct keys_pair){ca.cert, other.key}, "bee", &e), -EINVAL);
-	assert_int_equal(keys_make_node(&mixed, &(struct keys_pair){NULL, NULL}, "bee", &e), -EINVAL);
+	assert_int_equal(keys_make_node(&mixed, &(struct keys_pair){nullptr, nullptr}, "bee", &e), -EINVAL);
 	assert_null(mixed.cert);
 }
 
@@ -92,14 +92,14 @@ static void names(void **state)
 	struct keys_pair none = {0};
 	char name[LINK_NAME_MAX + 2];
 
-	assert_int_equal(keys_make_cluster(&ca, NULL), 0);
+	assert_int_equal(keys_make_cluster(&ca, nullptr), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(bad); i++)
-		assert_int_equal(keys_make_node(&none, &ca, bad[i], NULL), -EINVAL);
+		assert_int_equal(keys_make_node(&none, &ca, bad[i], nullptr), -EINVAL);
 	memset(name, 'n', sizeof(name));
 	name[LINK_NAME_MAX + 1] = '\0';
-	assert_int_equal(keys_make_node(&none, &ca, name, NULL), -EINVAL);
+	assert_int_equal(keys_make_node(&none, &ca, name, nullptr), -EINVAL);
 	name[LINK_NAME_MAX] = '\0';
-	assert_int_equal(keys_make_node(&longest, &ca, name, NULL), 0);
+	assert_int_equal(keys_make_node(&longest, &ca, name, nullptr), 0);
 }
 
 /* Every truncation and some changes of the texts: an error or, where PEM is indifferent, success; never a crash. */
@@ -108,12 +108,12 @@ static void damaged_texts(void **state)
 	_cleanup_(keys_pair_release) struct keys_pair ca = {0}, node = {0};
 	size_t cert_len;
 
-	assert_int_equal(keys_make_cluster(&ca, NULL), 0);
-	assert_int_equal(keys_make_node(&node, &ca, "ant", NULL), 0);
+	assert_int_equal(keys_make_cluster(&ca, nullptr), 0);
+	assert_int_equal(keys_make_node(&node, &ca, "ant", nullptr), 0);
 	cert_len = strlen(node.cert);
 	for (size_t n = 0; n + 2 < cert_len; n += 7) {
 		_cleanup_free_ char *cut = strndup(node.cert, n);
-		struct link_identity *id = NULL;
+		struct link_identity *id = nullptr;
 		char print[KEYS_FINGERPRINT_SIZE];
 		struct err e = {0};
 
@@ -130,15 +130,15 @@ static void random_differs(void **state)
 {
 	uint8_t a[32] = {0}, b[32] = {0}, zero[32] = {0};
 
-	assert_int_equal(keys_random(a, sizeof(a), NULL), 0);
-	assert_int_equal(keys_random(b, sizeof(b), NULL), 0);
+	assert_int_equal(keys_random(a, sizeof(a), nullptr), 0);
+	assert_int_equal(keys_random(b, sizeof(b), nullptr), 0);
 	assert_memory_not_equal(a, b, sizeof(a));
 	assert_memory_not_equal(a, zero, sizeof(a));
 }
 
 static void init_and_join(void **state)
 {
-	struct keys *first = NULL, *second = NULL;
+	struct keys *first = nullptr, *second = nullptr;
 	struct dir *d = *state;
 	struct err e = {0};
 	struct dir d2 = {"/tmp/godwit-keys-XXXXXX"};
@@ -174,7 +174,7 @@ static void modes(void **state)
 	struct stat st;
 	char path[128];
 
-	assert_int_equal(keys_init(d->path, "ant", NULL), 0);
+	assert_int_equal(keys_init(d->path, "ant", nullptr), 0);
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
 		path_of(path, sizeof(path), d, files[i]);
 		assert_int_equal(stat(path, &st), 0);
@@ -185,11 +185,11 @@ static void modes(void **state)
 
 static void damaged_files(void **state)
 {
-	struct link_identity *id = NULL;
+	struct link_identity *id = nullptr;
 	struct dir *d = *state;
 
 	for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
-		struct keys *k = NULL;
+		struct keys *k = nullptr;
 		struct err e = {0};
 		char path[128], ca[128];
 
@@ -203,7 +203,7 @@ static void damaged_files(void **state)
 			assert_int_equal(keys_join("/nonexistent", keys_cluster(k), "bee", &e), -EINVAL);
 		assert_true(e.text[0]);
 		keys_free(k);
-		k = NULL;
+		k = nullptr;
 		assert_int_equal(unlink(path), 0);
 		assert_int_equal(keys_load(&k, d->path, &e), strcmp(files[i], "node.key") ? -EINVAL : -ENOENT);
 		assert_int_equal(link_identity_load(&id, ca, path, path, &e), -ENOENT);
@@ -223,5 +223,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(damaged_files, dir_setup, dir_teardown),
 	};
 
-	return cmocka_run_group_tests_name("link-keys", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("link-keys", tests, nullptr, nullptr);
 }

@@ -55,5 +55,5 @@ int main(void)
 					   cmocka_unit_test(the_best_stretch_counts),
 					   cmocka_unit_test(scattered_pages_tell_nothing)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

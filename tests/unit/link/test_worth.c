@@ -111,5 +111,5 @@ int main(void)
 	    cmocka_unit_test(long_waits_are_forgotten),   cmocka_unit_test(stray_samples_do_not_count),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

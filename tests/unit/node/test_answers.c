@@ -36,12 +36,12 @@ static json_t *view_of(const char *nodes, const char *processes, const char *eve
 		       nodes, processes, event);
 	for (char *p = text; *p; p++)
 		*p = *p == '\'' ? '"' : *p;
-	v = json_loads(text, 0, NULL);
+	v = json_loads(text, 0, nullptr);
 	assert_non_null(v);
 	return v;
 }
 
-/* The i-th answer is that; more NULL: whatever. */
+/* The i-th answer is that; more nullptr: whatever. */
 static void expect(json_t *view, size_t i, const char *text, const char *more)
 {
 	json_t *answers = summary_make(view), *a = json_array_get(answers, i);
@@ -80,9 +80,9 @@ static void is_it_running(void **state)
 		       "null"),
 	       0, "Yes. 2 processes: 1 at home, 1 away.", "They get 4.9 processors; n1 alone has 4.");
 	expect(view_of(format(N1, "1"), format(P, "xz", "n1", "stopped", "0", "0", "0", "", ""), "null"), 0,
-	       "No. Your process is stopped.", NULL);
+	       "No. Your process is stopped.", nullptr);
 	expect(view_of(format(N1, "1"), "{'own':true,'paused':true},{'own':true,'queued':true}", "null"), 0,
-	       "No. Your process is paused until there is room. 1 more waits to begin.", NULL);
+	       "No. Your process is paused until there is room. 1 more waits to begin.", nullptr);
 }
 
 static void could_it_be_faster(void **state)
@@ -103,10 +103,10 @@ static void could_it_be_faster(void **state)
 	       "There is no other node yet: godwit token makes an invitation.");
 	waits = format(P, "xz", "n3", "away", "0.9", "0", "0.2", "other", "balanced");
 	expect(view_of(format(N1 "," N3, "1", "0"), waits, "null"), 1,
-	       "A little: xz waits for its home 20% of its time.", NULL);
+	       "A little: xz waits for its home 20% of its time.", nullptr);
 	waits = format(P, "xz", "n3", "away", "0.9", "0", "0", "other", "balanced");
 	expect(view_of(format(N1 "," N3, "1", "14"), waits, "null"), 1,
-	       "n3 has not answered for 14 s. 1 of your processes is there.", NULL);
+	       "n3 has not answered for 14 s. 1 of your processes is there.", nullptr);
 	waits = format(P, "xz", "n3", "away", "0.9", "0", "0", "other", "balanced");
 	expect(view_of(format(N1 "," N3, "1", "0"), waits, "null"), 1, "No. It has all the processors it wants.", "");
 }
@@ -127,7 +127,7 @@ static void nothing_untrue_is_said(void **state)
 	p = format(P, "xz", "n1", "stopped", "0", "0", "0", "", "");
 	expect(view_of(format(N1, "1"), p, "null"), 1, "It is stopped, and does not compute.", "");
 	expect(view_of(format(N1, "4"), "", "null"), 1, "There is no room: no processor is free for your programs.",
-	       NULL);
+	       nullptr);
 	expect(view_of(format(N1 "," N3, "3", "14"), "", "null"), 1, "There is room: 1 of 4 processors is free.", "");
 }
 
@@ -156,7 +156,7 @@ static void what_just_happened(void **state)
 	expect(view_of("", "", format(MOVED, "/usr/bin/xz -9")), 2, "xz -9 went n1 \u2192 n3.",
 	       "13:46:31. Faster there. It stood still for 64 ms.");
 	expect(view_of("", "", format(MOVED, "python3 /data/project/work/simulate.py --seed 3")), 2,
-	       "python3 \u2026/simulate.py --seed 3 went n1 \u2192 n3.", NULL);
+	       "python3 \u2026/simulate.py --seed 3 went n1 \u2192 n3.", nullptr);
 	expect(with(view_of("", "", format(MOVED, "xz")), "moved", json_integer(24)), 2,
 	       "24 of your processes moved in the last 10 s.", "");
 	expect(view_of("", "", "{'event':'ended','time_us':999991000000,'pid':7,'command':'xz','signal':11}"), 2,
@@ -174,5 +174,5 @@ int main(void)
 	    cmocka_unit_test(what_just_happened),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -24,7 +24,7 @@
 static void complete_messages_are_found(void **state)
 {
 	static const char two[] = "{\"method\":\"a.B\"}\0{\"method\":\"c.D\"}";
-	json_t *msg = NULL;
+	json_t *msg = nullptr;
 
 	assert_int_equal(control_frame(two, sizeof(two), &msg), 17);
 	assert_string_equal(json_string_value(json_object_get(msg, "method")), "a.B");
@@ -45,7 +45,7 @@ static void what_is_no_call_is_refused(void **state)
 					  "\xff\xfe",
 					  "{\"method\":\"\xc3\"}",
 					  "{\"method\":\"a\",\"method\":\"b\"}"};
-	json_t *msg = NULL;
+	json_t *msg = nullptr;
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(bad); i++)
@@ -65,7 +65,7 @@ struct server {
 
 static void echo(struct request *req)
 {
-	const char *text = NULL;
+	const char *text = nullptr;
 
 	if (req_string(req, "text", true, 100000, &text) == 0)
 		req_reply(req, json_pack("{s:s, s:i}", "text", text, "uid", (int)req->uid));
@@ -83,8 +83,8 @@ static void client_gone(struct request *req, void *arg)
 	struct server *s = arg;
 
 	s->gone++;
-	s->kept = NULL;
-	req_reply(req, NULL);
+	s->kept = nullptr;
+	req_reply(req, nullptr);
 }
 
 static void keep_until_gone(struct request *req)
@@ -127,7 +127,7 @@ static void big(struct request *req)
 static void count(struct request *req)
 {
 	((struct server *)req->data)->counted++;
-	req_reply(req, NULL);
+	req_reply(req, nullptr);
 }
 
 static const struct control_method methods[] = {
@@ -138,7 +138,7 @@ static const struct control_method methods[] = {
     {"t.Flood", flood, ACCESS_ALL, true},
     {"t.Count", count, ACCESS_ALL, false},
     {"t.Big", big, ACCESS_ALL, false},
-    {NULL, NULL, ACCESS_ALL, false},
+    {nullptr, nullptr, ACCESS_ALL, false},
 };
 
 static int setup(void **state)
@@ -200,7 +200,7 @@ static const char *hear(struct server *s, int fd)
 			return "";
 	}
 	fail_msg("no answer within 5 s");
-	return NULL;
+	return nullptr;
 }
 
 static void one_request_one_reply(void **state)
@@ -289,7 +289,7 @@ static void an_answer_begins_nothing(void **state)
 	say(fd, "{\"method\":\"t.Count\"}");
 	while (!s->kept)
 		assert_int_equal(loop_once(s->loop, 1000), 0);
-	req_reply(s->kept, NULL);
+	req_reply(s->kept, nullptr);
 	assert_int_equal(s->counted, 0);
 	(void)hear(s, fd);
 	(void)hear(s, fd);
@@ -307,7 +307,7 @@ static void an_answer_ends_no_request(void **state)
 	while (!s->kept)
 		assert_int_equal(loop_once(s->loop, 1000), 0);
 	(void)close(fd);
-	req_continue(s->kept, NULL);
+	req_continue(s->kept, nullptr);
 	assert_int_equal(s->gone, 0);
 	while (!s->gone)
 		assert_int_equal(loop_once(s->loop, 1000), 0);
@@ -518,7 +518,7 @@ static void waiting_jobs_leave_room_for_questions(void **state)
 	assert_answer(s, fd, "here");
 
 	/* A job that begins makes room for the next, and so does one that goes. */
-	req_reply(take_ptr(s->kept), NULL);
+	req_reply(take_ptr(s->kept), nullptr);
 	fd = submit(s, client_of(s, 4244));
 	assert_non_null(s->kept);
 	assert_int_equal(close(fd), 0);
@@ -598,5 +598,5 @@ int main(void)
 	}
 	files.rlim_cur = BOTH_ENDS;
 	(void)!setrlimit(RLIMIT_NOFILE, &files);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -33,7 +33,7 @@ static int teardown(void **state)
 	daemon_down();
 	for (size_t i = 0; i < ARRAY_SIZE(child); i++) {
 		(void)kill(child[i], SIGKILL);
-		(void)waitpid(child[i], NULL, 0);
+		(void)waitpid(child[i], nullptr, 0);
 	}
 	return 0;
 }
@@ -44,7 +44,7 @@ static int client(void)
 	int fd;
 
 	(void)snprintf(path, sizeof(path), "%s/control.sock", daemon_dir);
-	fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
+	fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, nullptr);
 	assert_true(fd >= 0);
 	return fd;
 }
@@ -81,7 +81,7 @@ static const char *answer(int fd)
 		assert_int_equal(loop_once(me.loop, 10), 0);
 	}
 	fail_msg("no answer");
-	return NULL;
+	return nullptr;
 }
 
 /* An answer to who waits for his turn lets his client ask the next thing, which ends the turn of another. */

@@ -24,7 +24,7 @@ static double programs(const struct day *d, size_t node, size_t back)
 
 static void means_of_each_quarter(void **state)
 {
-	struct day *d = day_new(NULL, BEGIN);
+	struct day *d = day_new(nullptr, BEGIN);
 
 	(void)state;
 	assert_false(day_at(d, BEGIN + 1));
@@ -44,7 +44,7 @@ static void means_of_each_quarter(void **state)
 
 static void goes_on_after_a_restart(void **state)
 {
-	struct day *d = day_new(NULL, BEGIN), *later;
+	struct day *d = day_new(nullptr, BEGIN), *later;
 	json_t *told, *bad = json_pack("{s:i, s:[{s:s, s:f, s:[f], s:s}, n, i]}", "time", 7, "nodes", "name", "n1",
 				       "cpus", 1.0, "programs", 1.0, "memory", "x", 3);
 
@@ -71,7 +71,7 @@ static void goes_on_after_a_restart(void **state)
 
 static void begins_in_1970(void **state)
 {
-	struct day *d = day_new(NULL, BEGIN);
+	struct day *d = day_new(nullptr, BEGIN);
 
 	(void)state;
 	day_add(d, "n1", 4000, 3500, 500);
@@ -90,5 +90,5 @@ int main(void)
 	    cmocka_unit_test(begins_in_1970),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

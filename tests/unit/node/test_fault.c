@@ -87,7 +87,7 @@ static void the_file_is_read_at_each_point(void **state)
 	pid = fork();
 	if (pid == 0) {
 		(void)setenv("GODWIT_FAULT_FILE", path, 1);
-		(void)execl("/proc/self/exe", "test_fault", path, (char *)NULL);
+		(void)execl("/proc/self/exe", "test_fault", path, (char *)nullptr);
 		_exit(9);
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -126,5 +126,5 @@ int main(int argc, char **argv)
 
 	if (argc > 1)
 		return with_file(argv[1]);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

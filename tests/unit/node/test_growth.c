@@ -77,5 +77,5 @@ int main(void)
 	    cmocka_unit_test(growth_that_has_ended_is_forgotten),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

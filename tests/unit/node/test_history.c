@@ -47,7 +47,7 @@ static void put(const char *text, size_t n)
 
 static struct history *open_it(size_t max, uint64_t age, uint64_t now)
 {
-	struct history *h = NULL;
+	struct history *h = nullptr;
 
 	assert_int_equal(history_open(&h, path, max, age, now), 0);
 	return h;
@@ -133,7 +133,7 @@ static void damage_costs_its_line_only(void **state)
 /* Whatever has been cut off or changed: what comes afterwards is kept. */
 static void any_cut_and_any_byte(void **state)
 {
-	_cleanup_free_ char *whole = NULL;
+	_cleanup_free_ char *whole = nullptr;
 	struct history *h;
 	size_t n;
 
@@ -245,7 +245,7 @@ static void a_full_disk(void **state)
 
 static void what_cannot_be_read_is_left_alone(void **state)
 {
-	struct history *h = NULL;
+	struct history *h = nullptr;
 
 	(void)state;
 	assert_int_equal(history_open(&h, "/", SIZE, 0, NOW), 0);

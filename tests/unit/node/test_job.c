@@ -136,7 +136,7 @@ static void taskset_counts_beside_a_pinned_daemon(void **state)
 	job_find(&together, "n1", job);
 	(void)pin(job, 1);
 	job_find(&apart, "n1", job);
-	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, NULL, 0) == job);
+	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, nullptr, 0) == job);
 	assert_string_equal(together.name, "");
 	assert_int_equal(apart.cpu_milli, 1000);
 }
@@ -145,7 +145,7 @@ static void *rest(void *arg)
 {
 	while (arg)
 		pause();
-	return NULL;
+	return nullptr;
 }
 
 static void threads_count_together(void **state)
@@ -164,13 +164,13 @@ static void threads_count_together(void **state)
 	job = fork();
 	assert_true(job >= 0);
 	if (job == 0) {
-		if (pthread_create(&thread, NULL, rest, ready) != 0 || !pin(0, 1) || write(ready[1], "", 1) != 1)
+		if (pthread_create(&thread, nullptr, rest, ready) != 0 || !pin(0, 1) || write(ready[1], "", 1) != 1)
 			_exit(1);
 		(void)rest(ready);
 	}
 	assert_true(close(ready[1]) == 0 && read(ready[0], &c, 1) == 1 && close(ready[0]) == 0);
 	job_find(&j, "n1", job);
-	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, NULL, 0) == job);
+	assert_true(kill(job, SIGKILL) == 0 && waitpid(job, nullptr, 0) == job);
 	assert_true(j.cpu_milli >= 2000);
 }
 

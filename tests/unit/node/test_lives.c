@@ -55,8 +55,8 @@ static json_t *last(pid_t pid)
 
 	for (size_t i = history_count(h); i-- > 0;)
 		if (history_at(h, i)->pid == pid)
-			return json_loads(history_at(h, i)->text, 0, NULL);
-	return NULL;
+			return json_loads(history_at(h, i)->text, 0, nullptr);
+	return nullptr;
 }
 
 static bool is(pid_t pid, const char *what)
@@ -81,7 +81,7 @@ static void await(pid_t pid, const char *what)
 
 static struct tracked *begin(pid_t pid)
 {
-	struct tracked *t = tracked_get(&me, pid, NULL);
+	struct tracked *t = tracked_get(&me, pid, nullptr);
 
 	assert_non_null(t);
 	lifecycle_begun(t, "sh \x1b[31m <b>", 0);
@@ -111,7 +111,7 @@ static void an_end_is_told_with_its_status(void **state)
 	lifecycle_begun(tracked_find(&me, pid), "again \x1b[31m <b>", 0); /* no second beginning, but a new name */
 	assert_int_equal(history_count(lifecycle_history(&me)), events);
 	assert_int_equal(kill(pid, SIGTERM), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	await(pid, "ended");
 	event = last(pid);
 	assert_string_equal(json_string_value(json_object_get(event, "command")), "again ?[31m <b>");
@@ -127,7 +127,7 @@ static void an_end_that_nobody_asks_for(void **state)
 	(void)begin(pid);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	await(pid, "ended");
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 }
 
 static void a_clock_that_is_set_back(void **state)
@@ -138,7 +138,7 @@ static void a_clock_that_is_set_back(void **state)
 	(void)begin(pid);
 	clock_wrong_by = -3600;
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	await(pid, "ended");
 	clock_wrong_by = 0;
 	event = last(pid);
@@ -156,7 +156,7 @@ static void a_lost_host(void **state)
 	lifecycle_lost(&me, pid, REASON_LINK_LOST, "n2 was silent");
 	assert_true(is(pid, "lost"));
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	daemon_second();
 	assert_true(is(pid, "lost")); /* and has not ended once more */
 }
@@ -172,7 +172,7 @@ static void what_a_restart_has_missed(void **state)
 	(void)begin(goes);
 	lifecycle_close(&me);
 	assert_int_equal(kill(goes, SIGKILL), 0);
-	assert_int_equal(waitpid(goes, NULL, 0), goes);
+	assert_int_equal(waitpid(goes, nullptr, 0), goes);
 	(void)snprintf(path, sizeof(path), "%s/history", daemon_dir);
 	f = fopen(path, "a");
 	assert_non_null(f);
@@ -187,7 +187,7 @@ static void what_a_restart_has_missed(void **state)
 	assert_true(is(stays, "begun"));
 	assert_true(is(4194303, "lost") || up.tv_sec > 29 * 24 * 3600); /* older events are forgotten */
 	assert_int_equal(kill(stays, SIGKILL), 0);
-	assert_int_equal(waitpid(stays, NULL, 0), stays);
+	assert_int_equal(waitpid(stays, nullptr, 0), stays);
 	await(stays, "ended");
 }
 

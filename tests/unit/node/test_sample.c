@@ -146,7 +146,7 @@ static void one_that_has_ended_is_no_load(void **state)
 	assert_int_equal(close(go[0]) | close(go[1]), 0);
 	assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
 	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	assert_int_equal(sampler_find(&s, pid)->load_milli, 0);
 	sampler_release(&s);
 }
@@ -196,7 +196,8 @@ static void threads_that_have_ended_still_count(void **state)
 
 	sampler_init(&s);
 	assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
-	assert_true(pthread_create(&thread, NULL, compute_a_while, NULL) == 0 && pthread_join(thread, NULL) == 0);
+	assert_true(pthread_create(&thread, nullptr, compute_a_while, nullptr) == 0 &&
+		    pthread_join(thread, nullptr) == 0);
 	do
 		assert_int_equal(sampler_step(&s, clock_mono_ns()), 0);
 	while (sampler_find(&s, getpid())->threads && clock_mono_ns() < deadline);
@@ -226,7 +227,7 @@ static void threads_that_wait_are_load(void **state)
 		CPU_SET(sched_getcpu(), &one);
 		(void)sched_setaffinity(0, sizeof(one), &one);
 		for (int i = 0; i < 4; i++)
-			(void)pthread_create(&thread, NULL, compute, NULL);
+			(void)pthread_create(&thread, nullptr, compute, nullptr);
 		_exit(pause());
 	}
 	sampler_init(&s);
@@ -236,7 +237,7 @@ static void threads_that_wait_are_load(void **state)
 		load = sampler_step(&s, clock_mono_ns()) == 0 ? sampler_find(&s, pid)->load_milli : 0;
 	}
 	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, NULL, 0), pid);
+	assert_int_equal(waitpid(pid, nullptr, 0), pid);
 	sampler_release(&s);
 	assert_in_range(load, 3500, 4500);
 }
@@ -281,7 +282,7 @@ static void who_sleeps_is_left_alone(void **state)
 	assert_true(woke);
 	for (i = 0; i < SLEEPERS; i++) {
 		assert_int_equal(kill(pids[i], SIGKILL), 0);
-		assert_int_equal(waitpid(pids[i], NULL, 0), pids[i]);
+		assert_int_equal(waitpid(pids[i], nullptr, 0), pids[i]);
 	}
 	sampler_release(&s);
 	(void)close(fds[0]);
@@ -312,12 +313,13 @@ static void hidden_processes_are_noticed(void **state)
 	assert_true(pid >= 0);
 	if (pid == 0) {
 		sampler_init(&s);
-		if (unshare(CLONE_NEWNS) < 0 || mount("", "/", "", MS_REC | MS_PRIVATE, NULL) < 0 ||
+		if (unshare(CLONE_NEWNS) < 0 || mount("", "/", "", MS_REC | MS_PRIVATE, nullptr) < 0 ||
 		    mount("proc", "/proc", "proc", 0, "hidepid=2") < 0)
 			_exit(77);
 		if (sampler_step(&s, clock_mono_ns()) < 0 || s.hidden)
 			_exit(1);
-		if (setgroups(0, NULL) < 0 || setresgid(65534, 65534, 65534) < 0 || setresuid(65534, 65534, 65534) < 0)
+		if (setgroups(0, nullptr) < 0 || setresgid(65534, 65534, 65534) < 0 ||
+		    setresuid(65534, 65534, 65534) < 0)
 			_exit(77);
 		_exit(sampler_step(&s, clock_mono_ns()) < 0 || !s.hidden);
 	}
@@ -508,7 +510,7 @@ static unsigned stops_seen_at_once(unsigned jobs, unsigned samples)
 	}
 	assert_int_equal(sampler_step(&s, now += NSEC_PER_SEC), 0);
 	for (unsigned i = 0; i < jobs; i++)
-		assert_true(kill(pids[i], SIGSTOP) == 0 && waitpid(pids[i], NULL, WUNTRACED) == pids[i]);
+		assert_true(kill(pids[i], SIGSTOP) == 0 && waitpid(pids[i], nullptr, WUNTRACED) == pids[i]);
 	for (unsigned k = 0; k < samples; k++) {
 		assert_int_equal(sampler_step(&s, now += NSEC_PER_SEC), 0);
 		stopped = 0;
@@ -521,7 +523,7 @@ static unsigned stops_seen_at_once(unsigned jobs, unsigned samples)
 		first = k ? first : stopped;
 	}
 	for (unsigned i = 0; i < jobs; i++)
-		assert_true(kill(pids[i], SIGKILL) == 0 && waitpid(pids[i], NULL, 0) == pids[i]);
+		assert_true(kill(pids[i], SIGKILL) == 0 && waitpid(pids[i], nullptr, 0) == pids[i]);
 	sampler_release(&s);
 	assert_int_equal(close(ends[0]) | close(ends[1]), 0);
 	assert_int_equal(stopped, jobs);
@@ -563,5 +565,5 @@ int main(void)
 	    cmocka_unit_test(limits_of_the_command_line_hold),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -43,7 +43,7 @@ static unsigned load(const char *text, struct settings *s, struct told *t)
 {
 	write_at(path, text, strlen(text));
 	*t = (struct told){0};
-	return settings_load(path, true, s, NULL, note, t);
+	return settings_load(path, true, s, nullptr, note, t);
 }
 
 static void lists_as_people_write_them(void **state)
@@ -247,7 +247,7 @@ static void saved_in_other_ways(void **state)
 	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		write_at(path, cases[i].text, cases[i].n);
 		t.n = 0;
-		if (settings_load(path, true, &s, NULL, note, &t) || memcmp(&s, &wanted, sizeof(s)) != 0)
+		if (settings_load(path, true, &s, nullptr, note, &t) || memcmp(&s, &wanted, sizeof(s)) != 0)
 			fail_msg("case %zu: %s", i, t.n ? t.text[0] : "it says something else");
 	}
 	for (unsigned big = 0; big < 2; big++) { /* UTF-16, both ways round */
@@ -257,12 +257,12 @@ static void saved_in_other_ways(void **state)
 			wide[n++] = big ? right[i] : '\0';
 		}
 		write_at(path, wide, n);
-		assert_int_equal(settings_load(path, true, &s, NULL, note, &t), 0);
+		assert_int_equal(settings_load(path, true, &s, nullptr, note, &t), 0);
 		assert_memory_equal(&s, &wanted, sizeof(s));
 	}
 	write_at(path, wide + 2, n - 2); /* without its mark nobody can know */
 	t.n = 0;
-	assert_int_equal(settings_load(path, true, &s, NULL, note, &t), 1);
+	assert_int_equal(settings_load(path, true, &s, nullptr, note, &t), 1);
 	assert_non_null(strstr(t.text[0], "no text in UTF-8"));
 	assert_int_equal(load("[guests]\ntake = on\n", &s, &t), 0);
 	assert_true(s.guests_take);
@@ -362,7 +362,7 @@ static void what_is_shown_says_the_same(void **state)
 	settings_show(&s, f);
 	assert_int_equal(fclose(f), 0);
 	t = (struct told){0};
-	assert_int_equal(settings_load(path, true, &u, NULL, note, &t), 0);
+	assert_int_equal(settings_load(path, true, &u, nullptr, note, &t), 0);
 	assert_string_equal(s.programs_stay.text, u.programs_stay.text);
 	assert_memory_equal(&s.policy, &u.policy, sizeof(s.policy));
 	assert_int_equal(u.node_cpus, 2500);
@@ -404,7 +404,7 @@ static void rubbish(void **state)
 		}
 		write_at(path, text, n);
 		t = (struct told){0};
-		(void)!settings_load(path, true, &s, NULL, note, &t);
+		(void)!settings_load(path, true, &s, nullptr, note, &t);
 	}
 }
 

@@ -55,7 +55,7 @@ static void the_model_is_one_line(void **state)
 
 	memset(text, 'x', sizeof(text));
 	speed_cpu_model(text, sizeof(text));
-	assert_true(memchr(text, 0, sizeof(text)) != NULL);
+	assert_true(memchr(text, 0, sizeof(text)) != nullptr);
 	assert_null(strchr(text, '\n'));
 }
 
@@ -68,5 +68,5 @@ int main(void)
 	    cmocka_unit_test(the_model_is_one_line),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

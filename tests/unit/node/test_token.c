@@ -142,5 +142,5 @@ int main(void)
 	    cmocka_unit_test(a_small_buffer_is_refused), cmocka_unit_test(the_text_is_base64url),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -96,5 +96,5 @@ int main(void)
 	    cmocka_unit_test(counters_and_programs_begin_anew),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -111,7 +111,7 @@ unsigned cluster_proc(struct cluster *c, unsigned home)
 void cluster_stop_node(struct cluster *c, unsigned i)
 {
 	policy_free(c->node[i].policy);
-	c->node[i].policy = NULL;
+	c->node[i].policy = nullptr;
 	c->node[i].up = false;
 }
 

@@ -137,7 +137,7 @@ int main(int argc, char **argv)
 	static const unsigned sizes[][2] = {{4, 16}, {32, 16}, {100, 16}, {256, 32}};
 	unsigned i, k, hours = argc > 1 ? 200 : 10; /* node-hours */
 
-	(void)setvbuf(stdout, NULL, _IOLBF, 0);
+	(void)setvbuf(stdout, nullptr, _IOLBF, 0);
 	for (i = 0; i < 4; i++)
 		for (k = 0; k <= 2; k += 2)
 			ages(sizes[i][0], sizes[i][1], k);

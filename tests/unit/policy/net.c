@@ -28,7 +28,7 @@ static void name_of(unsigned i, char name[POLICY_NAME_MAX + 1])
 
 static int index_of(const struct net *net, const char *name)
 {
-	unsigned long i = *name == 'n' ? strtoul(name + 1, NULL, 10) : net->n;
+	unsigned long i = *name == 'n' ? strtoul(name + 1, nullptr, 10) : net->n;
 
 	return i < net->n ? (int)i : -1;
 }

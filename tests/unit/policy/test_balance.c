@@ -535,5 +535,5 @@ int main(void)
 	    cmocka_unit_test(a_leaving_node_is_emptied_and_gets_nothing),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -211,5 +211,5 @@ int main(void)
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

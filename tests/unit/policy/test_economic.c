@@ -202,5 +202,5 @@ int main(void)
 	    cmocka_unit_test(a_burst_of_placements_is_spread),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -167,5 +167,5 @@ int main(void)
 	    cmocka_unit_test(an_administrator_stops_exchanges),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -140,5 +140,5 @@ int main(void)
 	    cmocka_unit_test(tables_are_complete),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -324,5 +324,5 @@ int main(void)
 	    cmocka_unit_test(the_window_holds_the_freshest),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -189,7 +189,7 @@ static void a_million_names(struct cluster *c, unsigned second)
 
 static void invented_nodes_change_nothing(void **state)
 {
-	struct outcome calm = balance(NULL), mad = balance(a_million_names);
+	struct outcome calm = balance(nullptr), mad = balance(a_million_names);
 
 	assert_int_equal(calm.most, 2);
 	assert_int_equal(mad.most, 2);
@@ -233,7 +233,7 @@ static void absurd_loads(struct cluster *c, unsigned second)
 
 static void absurd_claims_change_nothing(void **state)
 {
-	struct outcome calm = balance(NULL), mad = balance(absurd_loads);
+	struct outcome calm = balance(nullptr), mad = balance(absurd_loads);
 
 	assert_int_equal(mad.most, 2);
 	assert_in_range(mad.moves, 14, calm.moves + 2);
@@ -346,5 +346,5 @@ int main(void)
 	    cmocka_unit_test(nobody_is_told_about_himself),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

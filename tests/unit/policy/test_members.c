@@ -322,5 +322,5 @@ int main(void)
 	    cmocka_unit_test(a_power_cut_is_survived),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

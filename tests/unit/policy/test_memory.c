@@ -215,5 +215,5 @@ int main(void)
 	    cmocka_unit_test(what_was_promised_to_one_is_not_given_to_another),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

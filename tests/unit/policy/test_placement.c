@@ -512,5 +512,5 @@ int main(void)
 	    cmocka_unit_test(the_best_node_is_asked_for),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

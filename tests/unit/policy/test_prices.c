@@ -152,5 +152,5 @@ int main(void)
 	    cmocka_unit_test(what_has_lost_before_stays),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

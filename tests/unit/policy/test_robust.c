@@ -404,7 +404,7 @@ static void bad_configurations_are_refused(void **state)
 {
 	struct policy_limits lim = {.nodes = 8, .processes = 8};
 	struct policy_config good = config(), c;
-	struct policy *p = NULL;
+	struct policy *p = nullptr;
 
 	c = good;
 	c.cpus_milli = 0;
@@ -429,5 +429,5 @@ int main(void)
 	    cmocka_unit_test(bad_configurations_are_refused),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -297,5 +297,5 @@ int main(void)
 	    cmocka_unit_test(a_move_counts_until_the_target_has_spoken),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -58,7 +58,7 @@ static void *nothing(void *arg)
 /* 0, or 1 and the number of the row that is let through. */
 static int try_calls(enum own_program program)
 {
-	int r = own_filter_enter(program, NULL);
+	int r = own_filter_enter(program, nullptr);
 	pthread_t thread;
 
 	if (r)
@@ -68,7 +68,7 @@ static int try_calls(enum own_program program)
 		    (syscall(refused[i].nr, refused[i].first, 0, 0, 0, 0, 0) >= 0 || errno != ENOSYS))
 			return 1 + (int)i;
 	if ((program == OWN_DAEMON || program == OWN_FILES) &&
-	    (pthread_create(&thread, NULL, nothing, NULL) || pthread_join(thread, NULL)))
+	    (pthread_create(&thread, nullptr, nothing, nullptr) || pthread_join(thread, nullptr)))
 		return 101;
 	return 0;
 }
@@ -95,5 +95,5 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(other_calls_fail_with_enosys)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -283,5 +283,5 @@ int main(void)
 	    cmocka_unit_test(every_keeps_its_last_job),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -169,7 +169,7 @@ static void refuses_what_is_none(void **state)
 static void survives_damage(void **state)
 {
 	const char *given = getenv("GODWIT_SEED");
-	struct luck l = luck_of(given ? strtoull(given, NULL, 10) : 1, 2);
+	struct luck l = luck_of(given ? strtoull(given, nullptr, 10) : 1, 2);
 	uint8_t *copy = malloc(size[2]);
 	unsigned i, k, bad = 0;
 
@@ -206,7 +206,7 @@ int main(int argc, char **argv)
 	for (i = 0; i < FILES; i++)
 		if (file_read_all(argv[i + 1], 1 << 20, (char **)&bytes[i], &size[i]) < 0)
 			return 2;
-	r = cmocka_run_group_tests(tests, NULL, NULL);
+	r = cmocka_run_group_tests(tests, nullptr, nullptr);
 	for (i = 0; i < FILES; i++)
 		free(bytes[i]);
 	return r;

@@ -28,7 +28,7 @@ static struct sim_result run(const char *text, const char *strategy, uint64_t se
 static char *printed(const char *text, const char *strategy, uint64_t seed)
 {
 	struct sim_column c = {.how = sim_strategy_find(strategy), .result = run(text, strategy, seed)};
-	char *ret = NULL;
+	char *ret = nullptr;
 	size_t n;
 	FILE *f = open_memstream(&ret, &n);
 
@@ -271,7 +271,7 @@ static void comparison_has_all(void **state)
 			       "work = pareto 1 1 30\n",
 			       &s, &e),
 	    0);
-	assert_int_equal(sim_compare(&s, 5, 1, NULL, &c, &e), 0);
+	assert_int_equal(sim_compare(&s, 5, 1, nullptr, &c, &e), 0);
 	assert_true(c.n >= 7 && c.jobs > 20);
 	for (k = 0; k < c.n; k++)
 		assert_true(c.slowdown[k] >= c.bound);
@@ -333,7 +333,7 @@ static void comparison_with_lost_jobs_has_no_nan(void **state)
 	static struct sim_scenario s;
 	struct sim_comparison c;
 	struct err e = {0};
-	char *text = NULL;
+	char *text = nullptr;
 	size_t n;
 	FILE *f = open_memstream(&text, &n);
 
@@ -344,7 +344,7 @@ static void comparison_with_lost_jobs_has_no_nan(void **state)
 		"test", "[run]\nduration_s = 5\n[nodes]\ncount = 2\n[jobs]\nhome = 1\n[event]\nat_s = 1\ndie = 1\n", &s,
 		&e),
 	    0);
-	assert_int_equal(sim_compare(&s, 1, 1, NULL, &c, &e), 0);
+	assert_int_equal(sim_compare(&s, 1, 1, nullptr, &c, &e), 0);
 	sim_print_comparison(f, &c, 1);
 	sim_print_comparison_json(f, &c, 1);
 	(void)fclose(f);
@@ -358,7 +358,7 @@ static void csv_has_exact_counts(void **state)
 {
 	struct sim_column c = {.how = sim_strategy_find("none"),
 			       .result = {.jobs = 1235426, .ended = 1235425, .lost = 1}};
-	char *text = NULL;
+	char *text = nullptr;
 	size_t n;
 	FILE *f = open_memstream(&text, &n);
 
@@ -405,5 +405,5 @@ int main(int argc, char **argv)
 	};
 
 	(void)argc;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

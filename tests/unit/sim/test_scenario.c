@@ -120,7 +120,7 @@ static void survives_damage(void **state)
 	    "[run]\nseed = 9\n[nodes]\ncount = 4..8\ncpus = uniform 1 4\n[jobs]\narrive = load 0.5\n"
 	    "home = 3\nwork = pareto 1.5 1 100\n[event]\nat_s = 5\ndie = 2\n[policy]\nwindow = 32\n";
 	const char *given = getenv("GODWIT_SEED");
-	struct luck l = luck_of(given ? strtoull(given, NULL, 10) : 1, 1);
+	struct luck l = luck_of(given ? strtoull(given, nullptr, 10) : 1, 1);
 	unsigned i, taken = 0;
 
 	(void)state;
@@ -175,5 +175,5 @@ int main(void)
 	    cmocka_unit_test(draws_ranges_once),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

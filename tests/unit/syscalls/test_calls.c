@@ -105,7 +105,7 @@ static void vectors(void **state)
 	struct guest *g = *state;
 	uint64_t one = guest_alloc(g, 16), two = guest_alloc(g, 16), three = guest_alloc(g, 16);
 	struct iovec out[4] = {
-	    {(void *)guest_str(g, "abc"), 3}, {NULL, 0}, {(void *)guest_str(g, "defgh"), 5}, {(void *)one, 0}};
+	    {(void *)guest_str(g, "abc"), 3}, {nullptr, 0}, {(void *)guest_str(g, "defgh"), 5}, {(void *)one, 0}};
 	struct iovec in[3] = {{(void *)one, 2}, {(void *)two, 4}, {(void *)three, 16}};
 	uint64_t iov_out = guest_put(g, out, sizeof(out)), iov_in = guest_put(g, in, sizeof(in));
 	int fd[2];
@@ -568,7 +568,7 @@ static void sleeping(void **state)
 	assert_int_equal(
 	    FORWARD(g, SYS_clock_nanosleep, CLOCK_MONOTONIC, TIMER_ABSTIME, guest_put(g, &none, sizeof(none)), remp),
 	    0);
-	assert_int_equal(sigaction(SIGALRM, &sa, NULL), 0);
+	assert_int_equal(sigaction(SIGALRM, &sa, nullptr), 0);
 	assert_int_equal(FORWARD(g, SYS_setitimer, ITIMER_REAL, guest_put(g, &it, sizeof(it)), 0), 0);
 	assert_int_equal(FORWARD(g, SYS_nanosleep, ten_p, remp), -EINTR);
 	assert_int_equal(FORWARD(g, SYS_setitimer, ITIMER_REAL, guest_put(g, &off, sizeof(off)), 0), 0);
@@ -653,7 +653,7 @@ static void queues(void **state)
 	assert_int_equal(FORWARD(g, SYS_msgsnd, U(q), out, 7, 0), 0);
 	assert_int_equal(FORWARD(g, SYS_msgrcv, U(q), in, 40, 0, 0), 7);
 	assert_memory_equal(guest_at(g, in), &m, 15);
-	assert_int_equal(msgctl((int)q, IPC_RMID, NULL), 0);
+	assert_int_equal(msgctl((int)q, IPC_RMID, nullptr), 0);
 }
 
 /* Lists of strings arrive as they are, up to a bound; what cannot be read is for home. */
@@ -733,5 +733,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(programs, make_dir, remove_dir),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

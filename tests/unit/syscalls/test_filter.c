@@ -163,11 +163,11 @@ static void every_number(void **state)
 		if (args && nr != SYS_clone && nr != SYS_close && !is_direct(nr) &&
 		    (!row || (row->cls != SYSC_NATIVE_IF && !row->detail->range)))
 			fail_msg("%s: arguments are tested", sysc_name((unsigned)nr));
-		assert_int_equal(action(nr | 0x40000000, 0, NULL), SECCOMP_RET_USER_NOTIF);
+		assert_int_equal(action(nr | 0x40000000, 0, nullptr), SECCOMP_RET_USER_NOTIF);
 	}
 	assert_true(natives > 10);
-	assert_int_equal(action(-1, 0, NULL), SECCOMP_RET_ERRNO | ENOSYS);
-	assert_int_equal(action(INT_MIN, 0, NULL), SECCOMP_RET_ERRNO | ENOSYS);
+	assert_int_equal(action(-1, 0, nullptr), SECCOMP_RET_ERRNO | ENOSYS);
+	assert_int_equal(action(INT_MIN, 0, nullptr), SECCOMP_RET_ERRNO | ENOSYS);
 }
 
 /* For each native_if row, what the filter lets pass is exactly what the table calls native, but for large allocations.
@@ -191,7 +191,7 @@ static void argument_tests(void **state)
 			bool native = sysc_decide(row, args, &c) == SYSC_NATIVE &&
 				      !(sysc_allocates(nr) && v >= SYSC_LARGE_BYTES);
 
-			if ((action((int)nr, v, NULL) == SECCOMP_RET_ALLOW) != native)
+			if ((action((int)nr, v, nullptr) == SECCOMP_RET_ALLOW) != native)
 				fail_msg("%s with %#llx", row->name, (unsigned long long)v);
 			seen += native;
 		}
@@ -270,7 +270,7 @@ static void kept_range(void **state)
 	/* Far away, and where nothing is kept. */
 	assert_false(is_asked(filter, filter_len, SYS_munmap, 0x7f1200000000, 0xfffff000));
 	assert_false(is_asked(filter, filter_len, SYS_mmap, 0, 0x10000));
-	assert_int_equal(sysc_filter(FENCE(NULL, 0), &all, &count), 0);
+	assert_int_equal(sysc_filter(FENCE(nullptr, 0), &all, &count), 0);
 	assert_false(is_asked(all, count, SYS_munmap, kept.start, 0x1000));
 	free(all);
 	/* Two of them. */
@@ -299,7 +299,7 @@ static void semaphores(void **state)
 	assert_int_equal(sysc_permitted(SYS_futex, (uint64_t[6]){at, wake}), -EPERM);
 	assert_true(sysc_suits_object(SYS_futex, (uint64_t[6]){at, wake}));
 	assert_false(sysc_suits_object(SYS_futex, (uint64_t[6]){at, requeue}));
-	assert_int_equal(sysc_covered(SYS_futex, (uint64_t[6]){at, 9, 0, at}, NULL, 0), -EPERM);
+	assert_int_equal(sysc_covered(SYS_futex, (uint64_t[6]){at, 9, 0, at}, nullptr, 0), -EPERM);
 }
 
 static void large_allocations(void **state)
@@ -372,7 +372,7 @@ static void announce(int listener)
 {
 	atomic_store(listener_of_child, listener);
 	/* futex is native: nobody has to answer it. */
-	(void)syscall(SYS_futex, listener_of_child, FUTEX_WAKE, 1, NULL, NULL, 0);
+	(void)syscall(SYS_futex, listener_of_child, FUTEX_WAKE, 1, nullptr, nullptr, 0);
 }
 
 static int wait_for_listener(void)
@@ -380,7 +380,7 @@ static int wait_for_listener(void)
 	const struct timespec limit = {DEADLINE_MS / 1000, 0};
 
 	while (atomic_load(listener_of_child) == NOT_YET) {
-		if (syscall(SYS_futex, listener_of_child, FUTEX_WAIT, NOT_YET, &limit, NULL, 0) < 0 &&
+		if (syscall(SYS_futex, listener_of_child, FUTEX_WAIT, NOT_YET, &limit, nullptr, 0) < 0 &&
 		    errno == ETIMEDOUT)
 			return FAILED;
 	}
@@ -409,10 +409,10 @@ static int guest(pid_t self, int file)
 		return 3;
 	if (syscall(SYS_getppid) != 123456)
 		return 4;
-	p = mmap(NULL, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	p = mmap(nullptr, 8192, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (p == MAP_FAILED)
 		return 5;
-	if (mmap(NULL, 4096, PROT_READ, MAP_PRIVATE, file, 0) != MAP_FAILED || errno != EXDEV)
+	if (mmap(nullptr, 4096, PROT_READ, MAP_PRIVATE, file, 0) != MAP_FAILED || errno != EXDEV)
 		return 6;
 	if (mprotect(p, 4096, PROT_READ) < 0 || munmap(p, 8192) < 0)
 		return 7;
@@ -459,7 +459,7 @@ static void under_the_kernel(void **state)
 
 	(void)state;
 	assert_true(file >= 0);
-	listener_of_child = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	listener_of_child = mmap(nullptr, 4096, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_true(listener_of_child != MAP_FAILED);
 	atomic_store(listener_of_child, NOT_YET);
 	pid = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, 0, 0, 0, 0);

@@ -137,7 +137,7 @@ static int read_scratch(void *ctx, size_t off, void *p, size_t n)
 static void check_placed(struct guest *g, const struct made *m, const uint64_t placed[6], const struct buf *scratch)
 {
 	for (unsigned i = 0; i < 6; i++) {
-		const struct sysc_arg *a = i < m->row->detail->nargs ? sysc_arg_of(m->row, m->c, i) : NULL;
+		const struct sysc_arg *a = i < m->row->detail->nargs ? sysc_arg_of(m->row, m->c, i) : nullptr;
 		const uint8_t *local, *before;
 
 		if (!a || !sysc_arg_is_memory(a) || !m->args[i]) { /* a case may be for a null pointer */
@@ -232,7 +232,7 @@ static void round_trip(struct guest *g, const struct made *m)
 	answer(g, m, &req, &scratch, -EBADF);
 	for (unsigned i = 0; i < m->row->detail->nargs; i++)
 		memory |= sysc_arg_is_memory(sysc_arg_of(m->row, m->c, i));
-	assert_int_equal(sysc_covered(m->row->nr, m->args, NULL, 0), memory ? -EPERM : 0);
+	assert_int_equal(sysc_covered(m->row->nr, m->args, nullptr, 0), memory ? -EPERM : 0);
 	buf_release(&req);
 	buf_release(&scratch);
 }
@@ -250,13 +250,13 @@ static void every_forwarded_row(void **state)
 		if (!row)
 			continue;
 		for (unsigned k = 0; k <= row->detail->ncases; k++) {
-			const struct sysc_case *c = k < row->detail->ncases ? &row->detail->cases[k] : NULL;
+			const struct sysc_case *c = k < row->detail->ncases ? &row->detail->cases[k] : nullptr;
 
 			if (!make_call(g, row, c, &m))
 				continue;
 			round_trip(g, &m);
 			seen++;
-			with_cases += c != NULL;
+			with_cases += c != nullptr;
 		}
 		if (row->cls == SYSC_FORWARD && seen == before)
 			fail_msg("%s was not tried", row->name);
@@ -277,7 +277,7 @@ static void arguments_beyond_the_segments(void **state)
 
 	for (unsigned i = 0; i < ARRAY_SIZE(calls); i++) {
 		buf_init(&req, 0);
-		assert_true(make_call(g, sysc_row((unsigned)calls[i]), NULL, &m));
+		assert_true(make_call(g, sysc_row((unsigned)calls[i]), nullptr, &m));
 		assert_int_equal(sysc_request(m.row->nr, m.args, &g->mem, &req), SYSC_FORWARD);
 		assert_int_equal(sysc_covered(m.row->nr, m.args, buf_head(&req), req.len), 0);
 		m.args[size_arg[i]]++;
@@ -287,7 +287,7 @@ static void arguments_beyond_the_segments(void **state)
 	}
 	/* A segment for an argument that is no address would replace a number. */
 	buf_init(&req, 0);
-	assert_true(make_call(g, sysc_row(SYS_read), NULL, &m));
+	assert_true(make_call(g, sysc_row(SYS_read), nullptr, &m));
 	assert_int_equal(sysc_request(SYS_read, m.args, &g->mem, &req), SYSC_FORWARD);
 	buf_head(&req)[2] = 0;
 	assert_int_equal(sysc_covered(SYS_read, m.args, buf_head(&req), req.len), -EPERM);
@@ -311,7 +311,7 @@ static void members_beyond_the_segments(void **state)
 	uint8_t *p, *h;
 
 	buf_init(&req, 0);
-	assert_true(make_call(g, sysc_row(SYS_sendmsg), NULL, &m));
+	assert_true(make_call(g, sysc_row(SYS_sendmsg), nullptr, &m));
 	assert_int_equal(sysc_request(SYS_sendmsg, m.args, &g->mem, &req), SYSC_FORWARD);
 	p = buf_head(&req);
 	assert_int_equal(seg_get16(p + 20), 3); /* the fix-ups: name, iov, control */
@@ -330,7 +330,7 @@ static void members_beyond_the_segments(void **state)
 	buf_release(&req);
 
 	buf_init(&req, 0);
-	assert_true(make_call(g, sysc_row(SYS_pselect6), NULL, &m));
+	assert_true(make_call(g, sysc_row(SYS_pselect6), nullptr, &m));
 	assert_int_equal(sysc_request(SYS_pselect6, m.args, &g->mem, &req), SYSC_FORWARD);
 	for (p = buf_head(&req); p[2] != 5;)
 		p += SEG_HEAD + seg_get16(p + 20) * SEG_FIX + (p[0] & SEG_IN ? seg_get32(p + 4) : 0);
@@ -421,7 +421,7 @@ static unsigned digest(struct guest *g, const struct made *m, const uint8_t *p, 
 	sysc_decode(m->row->nr, m->args, p, n, UNITS, p, n, line, sizeof(line));
 	if (size < 0) {
 		assert_int_equal(size, -EPROTO);
-		assert_int_equal(sysc_place(p, n, SCRATCH, NULL, 0, args), -EPROTO);
+		assert_int_equal(sysc_place(p, n, SCRATCH, nullptr, 0, args), -EPROTO);
 		return 0;
 	}
 	buf_init(&scratch, 0);
@@ -456,7 +456,7 @@ static void damaged_segments(void **state)
 	for (unsigned nr = 0; nr <= sysc_max(); nr++) {
 		const struct sysc_row *row = sysc_row(nr);
 
-		if (!row || !make_call(g, row, NULL, &m))
+		if (!row || !make_call(g, row, nullptr, &m))
 			continue;
 		buf_init(&req, 0);
 		assert_int_equal(sysc_request(nr, m.args, &g->mem, &req), SYSC_FORWARD);
@@ -491,7 +491,7 @@ static void wrong_fields(void **state)
 	(void)state;
 	good[4] = 16;
 	assert_int_equal(sysc_scratch_size(good, SEG_HEAD), 16);
-	assert_int_equal(sysc_scratch_size(NULL, 0), 0);
+	assert_int_equal(sysc_scratch_size(nullptr, 0), 0);
 	assert_int_equal(sysc_image_size(good, SEG_HEAD), 0);
 	for (unsigned i = 0; i < ARRAY_SIZE(wrong); i++) {
 		memcpy(p, good, sizeof(p));
@@ -556,7 +556,7 @@ static void wrong_strings(void **state)
 	(void)state;
 	memcpy(text, "a\0", 3); /* two strings: three pointers */
 	assert_int_equal(sysc_scratch_size(p, SEG_HEAD + 3), 32);
-	p[4] = 0; /* none: NULL alone */
+	p[4] = 0; /* none: nullptr alone */
 	assert_int_equal(sysc_scratch_size(p, SEG_HEAD), 16);
 	p[4] = 3;
 	text[2] = 'b';
@@ -611,5 +611,5 @@ int main(void)
 	    cmocka_unit_test(wrong_strings),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -76,5 +76,5 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(agrees_with_table), cmocka_unit_test(refused_or_changing)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

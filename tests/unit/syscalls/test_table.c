@@ -209,7 +209,7 @@ static const char *decoded(struct guest *g, unsigned nr, const uint64_t args[6],
 	buf_release(&out);
 	return line;
 }
-#define DECODED(g, nr, ret, ...) decoded(g, nr, (const uint64_t[6]){__VA_ARGS__}, ret, NULL, 0)
+#define DECODED(g, nr, ret, ...) decoded(g, nr, (const uint64_t[6]){__VA_ARGS__}, ret, nullptr, 0)
 
 static void decoding(void **state)
 {
@@ -260,9 +260,9 @@ static void decoding(void **state)
 	assert_string_equal(DECODED(g, 999, -ENOSYS, 1, 2, 3, 4, 5, 6),
 			    "syscall_999(0x1, 0x2, 0x3, 0x4, 0x5, 0x6) = -1 ENOSYS (Function not implemented)");
 	assert_string_equal(DECODED(g, SYS_getpid, 7, 0), "getpid() = 7");
-	sysc_decode(SYS_openat, read_args, NULL, 0, 0, NULL, 0, small, sizeof(small));
+	sysc_decode(SYS_openat, read_args, nullptr, 0, 0, nullptr, 0, small, sizeof(small));
 	assert_string_equal(small, "openat(");
-	sysc_decode(SYS_openat, read_args, NULL, 0, 0, NULL, 0, small, 1);
+	sysc_decode(SYS_openat, read_args, nullptr, 0, 0, nullptr, 0, small, 1);
 	assert_string_equal(small, "");
 }
 
@@ -314,5 +314,5 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(decoding, guest_setup, guest_teardown),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -79,5 +79,5 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(writes_fit), cmocka_unit_test(a_socket_charges_no_more),
 					   cmocka_unit_test(largest_write)};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -66,5 +66,5 @@ int main(void)
 	    cmocka_unit_test(kinds),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -137,7 +137,7 @@ static void what_is_above_its_bound_is_not_taken(void **state)
 static void what_cannot_be_sent_is_refused(void **state)
 {
 	struct wire_bring_home nul = {.sentence = {(const uint8_t *)"a\0b", 3}};
-	struct wire_call nothing = {.segments = {NULL, 1}};
+	struct wire_call nothing = {.segments = {nullptr, 1}};
 	struct wire_peer_gossip empty = {.entries = {.count = 1}};
 	const struct wire_peer_ping ping = {.id = 1};
 	struct wire_msg unknown = {.type = 1};
@@ -149,7 +149,7 @@ static void what_cannot_be_sent_is_refused(void **state)
 	assert_int_equal(wire_call_encode(&nothing, &out), -EINVAL);
 	assert_int_equal(wire_peer_gossip_encode(&empty, &out), -EINVAL);
 	assert_int_equal(wire_msg_encode(&unknown, &out), -EINVAL);
-	assert_int_equal(wire_msg_decode(&unknown, 1, NULL, 0), -EPROTO);
+	assert_int_equal(wire_msg_decode(&unknown, 1, nullptr, 0), -EPROTO);
 	assert_int_equal(out.len, 0);
 	assert_int_equal(wire_peer_ping_encode(&ping, &out), 0);
 	assert_int_equal(wire_peer_ping_encode(&ping, &out), -ENOBUFS);
@@ -222,11 +222,11 @@ static void texts_are_cut_where_they_must(void **state)
 	assert_string_equal(small, "abc");
 	assert_int_equal(wire_str_copy(small, sizeof(small), wire_str("abcd")), -EMSGSIZE);
 	assert_string_equal(small, "abc");
-	assert_int_equal(wire_str_copy(small, sizeof(small), wire_str(NULL)), 0);
+	assert_int_equal(wire_str_copy(small, sizeof(small), wire_str(nullptr)), 0);
 	assert_string_equal(small, "");
 	assert_true(wire_str_equal(wire_str("n1"), "n1"));
 	assert_false(wire_str_equal(wire_str("n1"), "n10"));
-	assert_true(wire_str_equal(wire_str(NULL), ""));
+	assert_true(wire_str_equal(wire_str(nullptr), ""));
 }
 
 int main(void)
@@ -243,5 +243,5 @@ int main(void)
 	    cmocka_unit_test(texts_are_cut_where_they_must),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -201,5 +201,5 @@ int main(void)
 	    cmocka_unit_test(names_senders_and_bounds_are_there),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -68,5 +68,5 @@ int main(void)
 	    cmocka_unit_test(unknown_numbers_have_an_answer),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ bool instruction_decode(struct guest_thread *g)
 		return false;
 	if (g->access.vector < 0 || g->access.op == ACCESS_LOAD)
 		return true;
-	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
+	if (ptrace(PTRACE_GETFPREGS, g->t.pid, nullptr, &vectors) < 0)
 		return false;
 	access_take_vector(&g->access, &vectors);
 	return true;
@@ -29,10 +29,10 @@ static int load_vector(struct guest_thread *g, uint64_t old)
 {
 	struct user_fpregs_struct vectors;
 
-	if (ptrace(PTRACE_GETFPREGS, g->t.pid, NULL, &vectors) < 0)
+	if (ptrace(PTRACE_GETFPREGS, g->t.pid, nullptr, &vectors) < 0)
 		return -errno;
 	access_load_vector(&g->access, old, &vectors);
-	return ptrace(PTRACE_SETFPREGS, g->t.pid, NULL, &vectors) < 0 ? -errno : 0;
+	return ptrace(PTRACE_SETFPREGS, g->t.pid, nullptr, &vectors) < 0 ? -errno : 0;
 }
 
 int instruction_complete(struct guest_thread *g, uint64_t old)

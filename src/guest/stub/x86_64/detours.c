@@ -90,7 +90,7 @@ static const struct detour *detour_at(struct agent *a, uint64_t ip)
 		if (detour_has(d, ip) && is_there(a, &d->trampoline))
 			return d;
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool read_mapped(const struct elf_file *f, uint64_t offset, void *ret, size_t n)
@@ -222,7 +222,7 @@ void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats)
 
 	if (!a->detours)
 		return;
-	(void)leave_code(a, regs, NULL, repeats); /* a young process gets its agent wherever it stands */
+	(void)leave_code(a, regs, nullptr, repeats); /* a young process gets its agent wherever it stands */
 	d = detour_at(a, REG_IP(regs));
 	if (d)
 		detour_hide(d, regs);
