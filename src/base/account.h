@@ -12,7 +12,7 @@
 struct pam_handle;
 
 /* Returns 0, or -EPERM with e. */
-int account_check(const char *user, struct err *e) _must_check_;
+[[nodiscard]] int account_check(const char *user, struct err *e);
 /* Makes this process the leader of a session. Returns nullptr if that fails; else the caller closes it. */
 struct pam_handle *account_open_session(const char *user);
 void account_close_session(struct pam_handle *session); /* nullptr is legal */

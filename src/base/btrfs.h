@@ -7,8 +7,8 @@
 
 #include "cleanup.h"
 
-int btrfs_has_quotas(int fd) _must_check_; /* 1: they are on; 0; -errno */
+[[nodiscard]] int btrfs_has_quotas(int fd); /* 1: they are on; 0; -errno */
 /* Bytes of data that have been written, but that statfs(2) still counts as free. -errno */
-int btrfs_pending(int fd, uint64_t *ret) _must_check_;
+[[nodiscard]] int btrfs_pending(int fd, uint64_t *ret);
 
 #endif

@@ -32,10 +32,10 @@ static inline uint8_t *buf_head(const struct buf *b)
 }
 /* Makes room for n more bytes behind the content and returns where they go, nullptr when refused or out of
  * memory; buf_commit() then makes n of them content. Earlier pointers into b become invalid. */
-uint8_t *buf_reserve(struct buf *b, size_t n) _must_check_;
+[[nodiscard]] uint8_t *buf_reserve(struct buf *b, size_t n);
 void buf_commit(struct buf *b, size_t n);
-int buf_append(struct buf *b, const void *p, size_t n) _must_check_; /* 0, -ENOMEM, -ENOBUFS */
-int buf_printf(struct buf *b, const char *fmt, ...) _printf_(2, 3) _must_check_; /* likewise; appends no NUL */
+[[nodiscard]] int buf_append(struct buf *b, const void *p, size_t n); /* 0, -ENOMEM, -ENOBUFS */
+[[nodiscard]] int buf_printf(struct buf *b, const char *fmt, ...) _printf_(2, 3); /* likewise; appends no NUL */
 void buf_copy(uint8_t *to, const uint8_t *from, size_t n); /* memcpy(), for long runs at any offset */
 void buf_consume(struct buf *b, size_t n); /* n <= len */
 

@@ -17,13 +17,13 @@ constexpr char CONFINEMENT_VIEW[] = "godwit-view";
 /* May the thread or process use other nodes? It may if it is no more confined than `node`, a process with the rights of
  * a login, or if it is root's or EXEC_ALLOW_FILE names its user. Returns 0, or with e -EPERM, or -ESRCH if /proc hides
  * one of the two. */
-int confinement_check(pid_t pid, pid_t node, struct err *e) _must_check_;
+[[nodiscard]] int confinement_check(pid_t pid, pid_t node, struct err *e);
 /* The same for a stream of requests: a thread that has passed is not examined again for 20 ms. The node is
  * this process's parent. */
-int confinement_check_often(pid_t pid, struct err *e) _must_check_;
+[[nodiscard]] int confinement_check_often(pid_t pid, struct err *e);
 /* The same for the process that has connected a Unix socket, or listens on it. */
-int confinement_check_peer(int socket, pid_t node, struct err *e) _must_check_;
+[[nodiscard]] int confinement_check_peer(int socket, pid_t node, struct err *e);
 /* The same for a program without the launcher's pid: the peer may be as confined as pid 1, or as the program itself. */
-int confinement_check_neighbour(int socket, struct err *e) _must_check_;
+[[nodiscard]] int confinement_check_neighbour(int socket, struct err *e);
 
 #endif

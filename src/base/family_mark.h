@@ -25,6 +25,6 @@ uint64_t family_mark_encode(struct family_mark m); /* below 2^53, so that any re
 bool family_mark_decode(uint64_t limit, struct family_mark *ret); /* false: it is no mark */
 bool family_mark_read(pid_t pid, struct family_mark *ret); /* false: it has none, or has ended */
 /* pid 0: the caller. -EINVAL: its hard limit is lower; -EPERM: it is another user's. */
-int family_mark_set(pid_t pid, uint64_t mark) _must_check_;
+[[nodiscard]] int family_mark_set(pid_t pid, uint64_t mark);
 
 #endif

@@ -23,12 +23,12 @@ enum fault {
 };
 
 /* 0: go on. -EIO: behave as if the step had failed. */
-int fault_point(enum fault f) _must_check_;
+[[nodiscard]] int fault_point(enum fault f);
 
 /* "offer-sent" for FAULT_OFFER_SENT; nullptr for a number that has no row. */
 const char *fault_name(unsigned f);
 
 /* Parses text into the rules that fault_point() obeys, and forgets those before. 0, or -EINVAL: nothing changed. */
-int fault_arm(const char *text) _must_check_;
+[[nodiscard]] int fault_arm(const char *text);
 
 #endif

@@ -8,7 +8,7 @@
 /* argv[0] is found by file_find_program(). The program's descriptor 0 is one end of a SOCK_SEQPACKET pair, and its
  * descriptor 1 is `second`, unless that is -1. Returns the other end, or -errno with e. The caller must ignore SIGCHLD.
  */
-int helper_program_start(const char *const argv[], int second, struct err *e) _must_check_;
+[[nodiscard]] int helper_program_start(const char *const argv[], int second, struct err *e);
 /* Closes that end, and waits a moment for the program to end. */
 void helper_program_stop(int fd);
 /* In the program: signals to its whole group or unit are meant for the caller, whose end is its own. */

@@ -40,9 +40,9 @@ void lease_gate_forked(void);
 bool lease_is_local(int fd);
 /* Takes a read lease on fd. -EAGAIN: the file is open for writing. -ENOLCK: there is no gate, or the file is not on a
  * local file system. Or another -errno. */
-int lease_take(int fd) _must_check_;
+[[nodiscard]] int lease_take(int fd);
 /* Makes every open() of the file by another process wait until lease_drop(). Errors are those of lease_take(). */
-int lease_bar_opens(int fd) _must_check_;
+[[nodiscard]] int lease_bar_opens(int fd);
 /* Does a writer wait for the lease, or has it ended? SIGIO tells when to ask. */
 bool lease_is_broken(int fd);
 /* Ends the lease on fd, if it has one. The holder must call this before it closes fd. */

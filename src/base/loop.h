@@ -19,12 +19,12 @@ typedef void (*loop_fd_fn)(void *arg, int fd, uint32_t events); /* EPOLL* bits *
 typedef void (*loop_timer_fn)(void *arg);
 typedef void (*loop_signal_fn)(void *arg, int signo);
 
-int loop_new(struct loop **ret) _must_check_; /* -errno */
+[[nodiscard]] int loop_new(struct loop **ret); /* -errno */
 void loop_free(struct loop *l); /* nullptr is legal; closes no fd that was given in */
 
 /* Watches fd (not owned). Returns nullptr when out of memory or refused by epoll. */
 struct loop_watch *loop_add_fd(struct loop *l, int fd, uint32_t events, loop_fd_fn fn, void *arg);
-int loop_set_events(struct loop_watch *w, uint32_t events) _must_check_;
+[[nodiscard]] int loop_set_events(struct loop_watch *w, uint32_t events);
 
 /* Calls fn once at the deadline (CLOCK_MONOTONIC ns); the watch is then gone. nullptr: out of memory. */
 struct loop_watch *loop_add_timer(struct loop *l, uint64_t deadline_ns, loop_timer_fn fn, void *arg);
@@ -38,7 +38,7 @@ struct loop_watch *loop_read_first(struct loop *l, int fd);
 void loop_remove(struct loop_watch *w); /* nullptr is legal; closes nothing */
 
 /* Blocks the signals of the set in this process and calls fn for each that arrives. Once per loop. */
-int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg) _must_check_;
+[[nodiscard]] int loop_add_signals(struct loop *l, const sigset_t *set, loop_signal_fn fn, void *arg);
 pid_t loop_signal_sender(const struct loop *l); /* of the one that fn is called for */
 
 /* Calls fn whenever a callback has returned, before the next one, and when loop_run() begins. One for each loop. */

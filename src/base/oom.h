@@ -21,10 +21,10 @@
 /* By this variable the launcher tells an agent its score, as the zygote of which it is a fork is protected. */
 #define OOM_VARIABLE "GODWIT_OOM_SCORE"
 
-int oom_read(pid_t pid, int *ret) _must_check_; /* pid 0: this process. 0 or -errno */
-int oom_set(int score) _must_check_; /* of this process. 0 or -errno; -EACCES: too low without CAP_SYS_RESOURCE */
+[[nodiscard]] int oom_read(pid_t pid, int *ret); /* pid 0: this process. 0 or -errno */
+[[nodiscard]] int oom_set(int score); /* of this process. 0 or -errno; -EACCES: too low without CAP_SYS_RESOURCE */
 /* Lowers this process's score to OOM_PROTECTED; a lower one stays. -errno: the kernel refuses, and a positive score has
  * become 0 if it allows that much. */
-int oom_protect(void) _must_check_;
+[[nodiscard]] int oom_protect(void);
 
 #endif

@@ -13,6 +13,6 @@
 
 /* Runs argv, by PATH, and puts its standard output into text, with a NUL. Its exit status is not looked at. 0, or
  * -errno; -ETIMEDOUT after ns; -EFBIG: text has only the beginning. */
-int output_of(const char *const argv[], uint64_t ns, char *text, size_t cap) _must_check_;
+[[nodiscard]] int output_of(const char *const argv[], uint64_t ns, char *text, size_t cap);
 
 #endif

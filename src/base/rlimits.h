@@ -9,7 +9,7 @@
 #include "cleanup.h"
 
 /* ret[RLIMIT_X]. After an error, all are RLIM_INFINITY. */
-int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS]) _must_check_;
+[[nodiscard]] int rlimits_read(pid_t pid, struct rlimit ret[static RLIM_NLIMITS]);
 bool rlimits_allow_core(pid_t pid); /* a signal such as SIGABRT may make it dump core now */
 
 #endif

@@ -20,18 +20,18 @@ bool settle_is_due(const char *run); /* false: settle_closes() would return at o
 /* Returns when the other nodes have closed the files that this user has closed here. */
 void settle_closes(const char *run);
 /* The same for a loop: a descriptor that is readable then, or -errno: there is nothing to wait for. */
-int settle_begin(const char *run) _must_check_;
+[[nodiscard]] int settle_begin(const char *run);
 
 /* Who has lost writes: the process itself, or one of its descendants. */
 enum settle_whose { SETTLE_OWN, SETTLE_BELOW };
 
 uint64_t settle_now_ns(void); /* since the boot, as the start of a process is counted */
 /* For godwit-files: leaves a note of loss for that process, which belongs to uid. -errno */
-int settle_note_loss(const char *run, pid_t pid, enum settle_whose whose, uid_t uid,
-		     const struct err *loss) _must_check_;
+[[nodiscard]] int settle_note_loss(const char *run, pid_t pid, enum settle_whose whose, uid_t uid,
+				   const struct err *loss);
 void settle_forget_ended(const char *run); /* the notes for processes that are gone */
 /* 0, or the -errno of the last loss with its sentence in e, if that came after since_ns of settle_now_ns(). */
-int settle_find_loss(const char *run, pid_t pid, enum settle_whose whose, uint64_t since_ns,
-		     struct err *e) _must_check_;
+[[nodiscard]] int settle_find_loss(const char *run, pid_t pid, enum settle_whose whose, uint64_t since_ns,
+				   struct err *e);
 
 #endif

@@ -12,8 +12,8 @@
 
 /* Both return -EAGAIN if nobody has accepted the connection yet or it is closed, and another error if Linux does not
  * say. A TCP peer on another machine has the inode 0. */
-int sock_diag_unix_peer(ino_t own, ino_t *ret) _must_check_;
-int sock_diag_tcp_peer(int fd, ino_t ino, ino_t *ret) _must_check_;
+[[nodiscard]] int sock_diag_unix_peer(ino_t own, ino_t *ret);
+[[nodiscard]] int sock_diag_tcp_peer(int fd, ino_t ino, ino_t *ret);
 /* Tells whether the socket's holder has made the connection as a client. Returns false in doubt. */
 bool sock_diag_is_outgoing(int fd, ino_t ino);
 

@@ -14,14 +14,14 @@
 
 /* The whole file as UTF-8, each line ending with \n, without a mark; the caller frees it. -errno with e, a sentence
  * without the file's name; -EFBIG above max bytes. */
-int text_read(const char *path, size_t max, char **ret, struct err *e) _must_check_;
+[[nodiscard]] int text_read(const char *path, size_t max, char **ret, struct err *e);
 /* Returns the length of a line of n bytes without its comment and the blanks at its end. A comment starts with ; or #
  * at the start or behind a blank, unless that stands in quotes. */
 size_t text_without_comment(const char *line, size_t n);
 /* As text_read(), for n bytes that were read already. */
-int text_decode(const char *bytes, size_t n, char **ret, struct err *e) _must_check_;
+[[nodiscard]] int text_decode(const char *bytes, size_t n, char **ret, struct err *e);
 /* The same for a key or token, which is ASCII. So UTF-16 needs no mark, and all other characters become blanks. */
-int text_decode_ascii(const char *bytes, size_t n, char **ret, struct err *e) _must_check_;
+[[nodiscard]] int text_decode_ascii(const char *bytes, size_t n, char **ret, struct err *e);
 
 /* The next four take UTF-8, whatever the user's locale is. A byte that begins no character counts as '?'. */
 char32_t text_next(const char **p); /* returns the character at *p, which is not the end, and steps over it */

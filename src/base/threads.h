@@ -22,11 +22,11 @@ pid_t thread_walk_next_table(struct thread_walk *w);
 
 /* All at once, the main one first, for a caller that must not miss any. *ret is to be freed. Their number, or -errno:
  * -ESRCH if the process is gone. */
-ssize_t thread_list(pid_t pid, pid_t **ret) _must_check_;
+[[nodiscard]] ssize_t thread_list(pid_t pid, pid_t **ret);
 
 pid_t thread_process(pid_t tid); /* tid itself if that cannot be found out */
 /* Returns the flags of the open() or openat() in which the thread sleeps. -EAGAIN: the thread runs. -EINVAL: it is in
  * another call, such as openat2(), whose flags lie in its memory, where a page could keep the caller waiting. */
-int thread_open_flags(pid_t tid) _must_check_;
+[[nodiscard]] int thread_open_flags(pid_t tid);
 
 #endif

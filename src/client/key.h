@@ -20,6 +20,6 @@ struct key {
 };
 
 /* 0 or -EINVAL; blanks around the line do no harm, and lines that begin with # are passed over. */
-int key_parse(const char *text, struct key *ret, struct err *e) _must_check_;
+[[nodiscard]] int key_parse(const char *text, struct key *ret, struct err *e);
 
 #endif

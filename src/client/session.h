@@ -22,6 +22,6 @@ struct session_orders {
 
 /* 0 and *ret_status, a status of wait(2); SESSION_WARNS: the same, and e tells of input or output that is missing;
  * -ECANCELED with e: the command has ended otherwise than by itself; else -errno with e: it was not begun. */
-int session_run(const struct session_orders *o, int *ret_status, struct err *e) _must_check_;
+[[nodiscard]] int session_run(const struct session_orders *o, int *ret_status, struct err *e);
 
 #endif

@@ -30,19 +30,19 @@ struct sys_wait {
 	unsigned ms;
 };
 
-int sys_begin(struct err *e) _must_check_;
+[[nodiscard]] int sys_begin(struct err *e);
 uint64_t sys_ms(void); /* monotonic */
 /* Reads a file of at most cap - 1 bytes, which nobody else may read, as a string of ASCII, however an editor has saved
  * it. Returns 0, or -errno with e. */
-int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e) _must_check_;
+[[nodiscard]] int sys_read_secret(const char *path, char *buf, size_t cap, struct err *e);
 /* Where the key is when nobody says it. */
-int sys_key_path(char *buf, size_t cap) _must_check_;
+[[nodiscard]] int sys_key_path(char *buf, size_t cap);
 
 /* A connected socket that does not block. -errno with e */
-intptr_t sys_connect(const char *address, const char *port, unsigned ms, struct err *e) _must_check_;
+[[nodiscard]] intptr_t sys_connect(const char *address, const char *port, unsigned ms, struct err *e);
 void sys_close(intptr_t socket);
 /* Sends a few bytes on a fresh socket. */
-int sys_send(intptr_t socket, const void *p, size_t n) _must_check_;
+[[nodiscard]] int sys_send(intptr_t socket, const void *p, size_t n);
 
 /* Waits until one of those it names is ready, a signal has come, or time is up; in w stays what is ready. */
 void sys_wait(struct sys_wait *w);

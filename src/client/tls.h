@@ -27,12 +27,12 @@ struct tls {
 };
 
 /* Connects, sends the preamble, and does the handshake. -EACCES: the other end has another key. -errno with e */
-int tls_open(struct tls *t, const char *address, const char *port, uint8_t kind, uint64_t id, const uint8_t *key,
-	     size_t key_len, unsigned ms, struct err *e) _must_check_;
+[[nodiscard]] int tls_open(struct tls *t, const char *address, const char *port, uint8_t kind, uint64_t id,
+			   const uint8_t *key, size_t key_len, unsigned ms, struct err *e);
 void tls_close(struct tls *t); /* may be called for one that was not opened, if it is zero */
-int tls_flush(struct tls *t, struct err *e) _must_check_; /* 0: what can be sent is */
-int tls_fill(struct tls *t, struct err *e) _must_check_; /* 1: something came; 0: nothing now; -errno with e */
+[[nodiscard]] int tls_flush(struct tls *t, struct err *e); /* 0: what can be sent is */
+[[nodiscard]] int tls_fill(struct tls *t, struct err *e); /* 1: something came; 0: nothing now; -errno with e */
 /* The next whole frame: 1, 0: none yet, -EPROTO. body is valid until the next call of tls_fill() or this. */
-int tls_next(struct tls *t, struct wire_header *h, const uint8_t **body) _must_check_;
+[[nodiscard]] int tls_next(struct tls *t, struct wire_header *h, const uint8_t **body);
 
 #endif

@@ -72,9 +72,9 @@ bool command_fail_if_lost(struct command *c);
 void streams_init(struct command *c, uint32_t window); /* none is open */
 /* Both ends of what the command's descriptors are to be: ours are in c, its own in s, the caller's to close also after
  * an error. tty has room for the name of its terminal. -errno. */
-int streams_make(struct command *c, const struct wire_exec_start *m, struct keeper_start *s, char *tty,
-		 size_t cap) _must_check_;
-int streams_watch(struct command *c) _must_check_; /* from now on they are served; -ENOMEM */
+[[nodiscard]] int streams_make(struct command *c, const struct wire_exec_start *m, struct keeper_start *s, char *tty,
+			       size_t cap);
+[[nodiscard]] int streams_watch(struct command *c); /* from now on they are served; -ENOMEM */
 void streams_drain(
     struct command *c); /* what it has written goes with what is sent next, as far as the caller has room */
 void streams_close(struct command *c);

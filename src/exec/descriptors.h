@@ -46,15 +46,15 @@ struct descriptor {
 /* Returns true for a device that is the same on every machine: null, zero, full, random, urandom. */
 bool descriptor_is_common_device(uint64_t mode, uint64_t rdev);
 /* What this process has open there. -errno: nothing that could be a FILE. */
-int descriptor_look(struct descriptor *ret, int fd) _must_check_;
-int descriptor_print(const struct descriptor *d, char word[static DESCRIPTOR_WORD]) _must_check_; /* -ENAMETOOLONG */
-int descriptor_scan(struct descriptor *ret, const char *word) _must_check_; /* -EPROTO */
+[[nodiscard]] int descriptor_look(struct descriptor *ret, int fd);
+[[nodiscard]] int descriptor_print(const struct descriptor *d, char word[static DESCRIPTOR_WORD]); /* -ENAMETOOLONG */
+[[nodiscard]] int descriptor_scan(struct descriptor *ret, const char *word); /* -EPROTO */
 /* Opens here what was open there, at the same position. -errno with e: it is not here, or not the same.
  * view_of: the caller's node if this process is in a view of it, else nullptr. */
-int descriptor_open(const struct descriptor *d, const char *view_of, struct err *e) _must_check_;
+[[nodiscard]] int descriptor_open(const struct descriptor *d, const char *view_of, struct err *e);
 /* Opens a regular file of that node for reading, by the files of all nodes (godwit-files), at the same position.
  * -errno: they are not shown here, or it cannot be had there. */
-int descriptor_open_far(const struct descriptor *d, const char *node) _must_check_;
+[[nodiscard]] int descriptor_open_far(const struct descriptor *d, const char *node);
 /* The rule, pure: is it the same file? */
 bool descriptor_same(const struct descriptor *there, const struct descriptor *here);
 

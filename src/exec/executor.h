@@ -52,7 +52,7 @@ struct executor {
  */
 void executor_flush(struct executor *x);
 /* A keeper that begins s, or -errno. */
-int executor_keeper(struct executor *x, const struct keeper_start *s, struct keeper *ret) _must_check_;
+[[nodiscard]] int executor_keeper(struct executor *x, const struct keeper_start *s, struct keeper *ret);
 /* Its command is forgotten. alone: and has left nothing behind, so that the keeper can have another one. */
 void executor_release(struct executor *x, struct keeper *k, bool alone);
 

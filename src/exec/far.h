@@ -8,8 +8,8 @@
 
 /* For the caller: the directory above dir that has to be the caller's own, so that nothing which a command finds beside
  * its directory is another node's. -ENAMETOOLONG */
-int far_top(const char *dir, char top[static PATH_MAX]) _must_check_;
+[[nodiscard]] int far_top(const char *dir, char top[static PATH_MAX]);
 /* Where the files of that node are shown here. -ENOENT: nowhere. Its access(2) acts as view_renew(). */
-int far_root(const char *node, char root[static PATH_MAX]) _must_check_;
+[[nodiscard]] int far_root(const char *node, char root[static PATH_MAX]);
 
 #endif

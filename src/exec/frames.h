@@ -21,11 +21,11 @@ struct frames {
 void frames_init(struct frames *f, int fd, unsigned accept);
 void frames_release(struct frames *f); /* closes nothing */
 /* Reads once what the socket has. 0, -EAGAIN: nothing there, -EPIPE: the end, or -errno. */
-int frames_fill(struct frames *f) _must_check_;
+[[nodiscard]] int frames_fill(struct frames *f);
 /* The next whole frame: 1 with *h and *body (valid until the next call), 0: none yet, or -EPROTO. */
-int frames_next(struct frames *f, struct wire_header *h, uint8_t **body) _must_check_;
+[[nodiscard]] int frames_next(struct frames *f, struct wire_header *h, uint8_t **body);
 /* Sends what waits in `out`: 0 all of it, -EAGAIN: not all, or -errno. */
-int frames_flush(struct frames *f) _must_check_;
+[[nodiscard]] int frames_flush(struct frames *f);
 
 /* Has the other end of a link been silent for so long, of which something was heard last at that time? Not when
  * something of it is still to be read: then it was this process that was held up. */
@@ -35,7 +35,7 @@ bool link_is_silent(int fd, uint64_t heard_ns, uint64_t for_ns);
 uint32_t frame_id(const uint8_t *body, uint32_t length);
 void frame_set_id(uint8_t *body, uint32_t length, uint32_t id);
 /* Appends a frame as it came, with another number. -ENOBUFS, -ENOMEM */
-int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body, uint32_t id) _must_check_;
+[[nodiscard]] int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body, uint32_t id);
 
 /*
  * The socket of this user's broker for our control group and the daemon at `control`, by its number: the first one
@@ -48,8 +48,8 @@ int frame_pass(struct buf *out, const struct wire_header *h, const uint8_t *body
 #define BROKER_NAMES 8
 #define BROKER_SHARED BROKER_NAMES /* the first of as many numbers that are the same for all control groups */
 unsigned broker_count(void); /* of this user */
-int broker_connect(const char *control, unsigned number) _must_check_;
-int broker_connect_to(int listening) _must_check_;
-int broker_listen(const char *control, unsigned number) _must_check_;
+[[nodiscard]] int broker_connect(const char *control, unsigned number);
+[[nodiscard]] int broker_connect_to(int listening);
+[[nodiscard]] int broker_listen(const char *control, unsigned number);
 
 #endif

@@ -19,8 +19,8 @@ struct gate {
 /* Enters the directory of the client's command and makes the words and variables of the `godwit exec` that carries it.
  * run: the directory of the daemon. The message must live as long as g, which is released in any case. -errno with e.
  */
-int gate_start(struct gate *g, const struct wire_client_start *m, const char *run, struct place *place,
-	       struct err *e) _must_check_;
+[[nodiscard]] int gate_start(struct gate *g, const struct wire_client_start *m, const char *run, struct place *place,
+			     struct err *e);
 void gate_release(struct gate *g);
 
 #endif

@@ -18,8 +18,8 @@ struct given {
 /* open: those of 0, 1 and 2 that are (bits 1, 2, 4); input: 0 is a stream; view: the command gets this node's whole
  * tree. argv: the command; script: the text that it runs, or "". strict: any doubt counts, as the command may as well
  * run here. -errno with e: it needs what another node cannot have. */
-int given_find(struct given *ret, unsigned open, bool input, bool view, char *const argv[], const char *script,
-	       bool strict, struct err *e) _must_check_;
+[[nodiscard]] int given_find(struct given *ret, unsigned open, bool input, bool view, char *const argv[],
+			     const char *script, bool strict, struct err *e);
 void given_release(struct given *g);
 bool given_same_file(int a, int b); /* the same open file, or the same pipe or terminal */
 

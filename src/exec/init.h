@@ -30,18 +30,18 @@ struct init {
 /* Makes the namespace and its /proc, in the mount namespace of a view. Returns 0 in a new process there, which takes
  * the caller's place; the caller only waits for its end. far is the caller's root in /mfs. After -errno with e, the
  * process should exit. */
-int init_start(struct init *ret, int far, struct err *e) _must_check_;
+[[nodiscard]] int init_start(struct init *ret, int far, struct err *e);
 
 /* Returns the pid by which the node knows this process, or -errno. A child of vfork() may call it. */
 pid_t init_pid_on_node(const struct init *i);
 
 /* Makes pid the next one in the namespace. Returns 0, or -errno: -ERANGE if it is not to be had. A child of vfork() may
  * call it. */
-int init_set_next_pid(const struct init *i, pid_t pid) _must_check_;
+[[nodiscard]] int init_set_next_pid(const struct init *i, pid_t pid);
 
 /* Prepares this process to be the command: sets the pid of its first descendant, and enters the filter of kills.h.
  * Returns 0 or -errno. A child of vfork() may call it. */
-int init_begin_command(const struct init *i, const struct used_pids *callers) _must_check_;
+[[nodiscard]] int init_begin_command(const struct init *i, const struct used_pids *callers);
 
 /* Returns the pid from which the descendants of the command with that pid count on. If pid_max is even, it differs for
  * each command. Commands whose pids are d apart get numbers that are at least pid_max / (10 d) apart, with the usual
@@ -51,8 +51,8 @@ pid_t init_first_descendant(const struct init *i, pid_t pid);
 pid_t init_find_step(pid_t pid_max); /* Returns the multiplier of that hash. */
 
 /* From now on, a process of the namespace that reads this regular file is killed. Returns 0 or -errno. */
-int init_watch(const struct init *i, int file) _must_check_;
+[[nodiscard]] int init_watch(const struct init *i, int file);
 /* Returns 1 if the file has been read, 0 if not, or -errno. The watch ends unless it is to stay. */
-int init_check_watch(const struct init *i, bool stays) _must_check_;
+[[nodiscard]] int init_check_watch(const struct init *i, bool stays);
 
 #endif

@@ -34,11 +34,11 @@ void input_count(struct input *in);
 /* The next bytes to send: how many, 0 at the end, -1 with errno. Does not wait. */
 ssize_t input_read(struct input *in, void *p, size_t n);
 /* The command has read so many bytes more. -errno with e: somebody else has read them, too. */
-int input_used(struct input *in, uint64_t n, struct err *e) _must_check_;
+[[nodiscard]] int input_used(struct input *in, uint64_t n, struct err *e);
 /* The command has moved its own offset of the file from start. Moves ours alike; -errno with e: others have moved it.
  */
-int input_advance(int fd, int64_t start, int64_t distance, struct err *e) _must_check_;
+[[nodiscard]] int input_advance(int fd, int64_t start, int64_t distance, struct err *e);
 /* It has ended, and read so many bytes in all: whoever reads next begins there. The same errors. */
-int input_end(struct input *in, uint64_t used, struct err *e) _must_check_;
+[[nodiscard]] int input_end(struct input *in, uint64_t used, struct err *e);
 
 #endif

@@ -96,7 +96,7 @@ struct keeper_maker {
 };
 
 /* To be called before there is anything in memory that a command's user must not see. -errno */
-int keeper_maker_start(struct keeper_maker *ret) _must_check_;
+[[nodiscard]] int keeper_maker_start(struct keeper_maker *ret);
 
 /* To make one is the dearest part of beginning a command, so it is done ahead, or one is used again. */
 struct keeper {
@@ -112,12 +112,12 @@ struct keeper {
 /* A number that differs between commands which need different views. Never 0. */
 uint64_t keeper_view_key(const struct keeper_start *s);
 /* Only one at a time may have no command. -errno */
-int keeper_fork(struct keeper_maker *m, struct keeper *ret) _must_check_;
+[[nodiscard]] int keeper_fork(struct keeper_maker *m, struct keeper *ret);
 /* Lets it begin, and copies what s points to; the descriptors stay the caller's. Its socket does not block from then
  * on. -errno, and it is closed: -EPIPE when it has gone, -E2BIG when there are more words than a command can have. */
-int keeper_begin(struct keeper *k, const struct keeper_start *s) _must_check_;
+[[nodiscard]] int keeper_begin(struct keeper *k, const struct keeper_start *s);
 /* One that is alone has no command any more, as after keeper_fork(). -errno: it is closed. */
-int keeper_again(struct keeper_maker *m, struct keeper *k) _must_check_;
+[[nodiscard]] int keeper_again(struct keeper_maker *m, struct keeper *k);
 void keeper_close(struct keeper *k); /* ends it, and all that belongs to it */
 /* Ends the children of this process that are not in the list: of a keeper that was killed. */
 void keeper_kill_strays(const pid_t *keepers, size_t n);

@@ -32,11 +32,11 @@ void kills_find_used_pids(struct used_pids *ret); /* Finds those of this node. *
 
 /* Gives this process the filter, which base/confinement.c allows for. Its descendants count on from first. Returns the
  * listener, or -errno. A child of vfork() may call it. */
-int kills_filter(const struct used_pids *callers, pid_t first, pid_t pid_max) _must_check_;
+[[nodiscard]] int kills_filter(const struct used_pids *callers, pid_t first, pid_t pid_max);
 
 /* Answers a call that waits at the listener. far is the caller's root in /mfs, whose patience limits the wait.
  * Returns false if that node cannot be asked. The call then goes on waiting, and its process must be killed: a program
  * would take any error for the end of the process that it has asked about. */
-bool kills_answer(int listener, struct own_pids own, int far) _must_check_;
+[[nodiscard]] bool kills_answer(int listener, struct own_pids own, int far);
 
 #endif

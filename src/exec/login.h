@@ -20,7 +20,7 @@ struct login {
 
 /* Checks the account, and starts the child. Its socket becomes descriptor 0, which keepers inherit. Call it as root.
  * Returns 0, or -errno with e. */
-int login_start(struct login *ret, const char *user, struct err *e) _must_check_;
+[[nodiscard]] int login_start(struct login *ret, const char *user, struct err *e);
 /* Returns false once the account has been closed. It waits for a new check only if the local account files have
  * changed; a directory service or a date takes effect within a minute. */
 bool login_is_open(struct login *l);

@@ -20,7 +20,7 @@ struct mounts {
 };
 
 /* Reads a mountinfo file. Returns 0 or -errno; the caller releases *ret in either case. */
-int mounts_read(struct mounts *ret, const char *path) _must_check_;
+[[nodiscard]] int mounts_read(struct mounts *ret, const char *path);
 void mounts_release(struct mounts *m);
 
 /* Returns true if the absolute path is dir or lies below it. */

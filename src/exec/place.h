@@ -33,15 +33,15 @@ struct place {
 /* Is that a type of file system (statfs(2)) that several machines can have in common? */
 bool place_is_shared_type(uint64_t type);
 /* The working directory of this process. -errno with e: it has gone, or its name cannot be found. */
-int place_read(struct place *ret, struct err *e) _must_check_;
+[[nodiscard]] int place_read(struct place *ret, struct err *e);
 /* Any directory of that name will do, as the user has said: one without an inode number. -errno with e: no name. */
-int place_any(struct place *ret, const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int place_any(struct place *ret, const char *dir, struct err *e);
 /* Makes `want`, of another node, the working directory of this process. -errno with e (reason DIRECTORY): it is not
  * there, or not the same. */
-int place_enter(const struct place *want, struct err *e) _must_check_;
+[[nodiscard]] int place_enter(const struct place *want, struct err *e);
 /* The rule, pure: 0, or -EXDEV with e. entry: the inode number here of want->entries[i].name, 0: there is none. */
-int place_same(const struct place *want, const struct place *here, const uint64_t entry[PLACE_ENTRIES],
-	       struct err *e) _must_check_;
+[[nodiscard]] int place_same(const struct place *want, const struct place *here, const uint64_t entry[PLACE_ENTRIES],
+			     struct err *e);
 
 /* After place_enter(): is the other node the server of a file system of which this one may cache old names and times?
  */
@@ -52,6 +52,6 @@ void place_written(void);
 
 /* The fields of EXEC_START that mean a place; entries must live until the message is encoded. */
 void place_to_wire(const struct place *p, struct wire_exec_start *m, struct wire_place_entry entries[PLACE_ENTRIES]);
-int place_from_wire(struct place *ret, const struct wire_exec_start *m) _must_check_; /* -EPROTO */
+[[nodiscard]] int place_from_wire(struct place *ret, const struct wire_exec_start *m); /* -EPROTO */
 
 #endif

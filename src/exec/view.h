@@ -38,14 +38,14 @@ uint64_t view_server_time(const char *run);
 
 /* Moves this process into the view for good. Returns a descriptor of the caller's root in /mfs, or -errno with e
  * (reason DIRECTORY), after which the process should exit. */
-int view_enter(const struct view *v, struct err *e) _must_check_;
+[[nodiscard]] int view_enter(const struct view *v, struct err *e);
 
 /* Makes the next command see all changes to the caller's system files so far (files/recall.h), as view_enter() does
  * for the first one. root is what that has returned. Returns 0, or -errno with e (reason DIRECTORY) if its mount is
  * dead. */
-int view_renew(const struct view *v, int root, struct err *e) _must_check_;
+[[nodiscard]] int view_renew(const struct view *v, int root, struct err *e);
 
 /* In a view, changes to the caller's working directory. Returns 0, or -errno with e (reason DIRECTORY). */
-int view_change_directory(const struct place *want, const char *node, struct err *e) _must_check_;
+[[nodiscard]] int view_change_directory(const struct place *want, const char *node, struct err *e);
 
 #endif

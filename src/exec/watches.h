@@ -11,6 +11,6 @@
 
 /* Refuses inotify, fanotify and dnotify to this process and its descendants, by one seccomp filter, which
  * base/confinement.c allows for. Needs CAP_SYS_ADMIN. Returns 0, or -errno with e. */
-int watches_refuse(struct err *e) _must_check_;
+[[nodiscard]] int watches_refuse(struct err *e);
 
 #endif

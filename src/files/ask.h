@@ -18,8 +18,8 @@ struct ask;
 typedef void (*ask_fn)(void *arg, const json_t *reply, const struct err *e);
 
 /* method without the interface. params is taken over, nullptr: none. nullptr with e: fn is not called. */
-struct ask *ask_daemon(struct loop *loop, const char *run, uid_t uid, const char *method, json_t *params,
-		       unsigned seconds, ask_fn fn, void *arg, struct err *e) _must_check_;
+[[nodiscard]] struct ask *ask_daemon(struct loop *loop, const char *run, uid_t uid, const char *method, json_t *params,
+				     unsigned seconds, ask_fn fn, void *arg, struct err *e);
 /* Nobody waits for the answer any more. The daemon finishes what it has begun. nullptr is legal. */
 void ask_forget(struct ask *a);
 

@@ -30,11 +30,11 @@ struct errands {
 	int ended[2]; /* a pipe for errands whose work is done */
 };
 
-int errands_open(struct tree *t) _must_check_; /* -errno */
+[[nodiscard]] int errands_open(struct tree *t); /* -errno */
 /* Sets e->path to that of the inode in this node's tree, with name behind it unless that is nullptr. 0 or -errno. */
-int errand_set_path(const struct tree *t, struct errand *e, const struct inode *i, const char *name) _must_check_;
+[[nodiscard]] int errand_set_path(const struct tree *t, struct errand *e, const struct inode *i, const char *name);
 /* Starts the thread. Returns 0, or -errno without calling done(). */
-int errand_start(struct tree *t, struct errand *e) _must_check_;
+[[nodiscard]] int errand_start(struct tree *t, struct errand *e);
 struct errand *errand_of(fuse_req_t req); /* nullptr if the request is somebody else's */
 
 #endif

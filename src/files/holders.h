@@ -27,7 +27,7 @@ void holders_kill_of(struct tree *t, struct file *f); /* only those of one open 
 void holders_found(fuse_req_t req, const struct file *f); /* answers HOLDERS_IOCTL */
 
 /* Starts the survivor, before there is a thread. Returns a pidfd of it, or -errno with e. */
-int holders_start_survivor(const char *run, const char *tree_dir, struct err *e) _must_check_;
+[[nodiscard]] int holders_start_survivor(const char *run, const char *tree_dir, struct err *e);
 void holders_note(struct file *f); /* tells the survivor whether the file has a lock, before a program learns that */
 void holders_dismiss_survivor(); /* It will kill nobody. */
 

@@ -74,12 +74,12 @@ void inode_loose(struct inodes *all, struct inode *i);
 
 /* A name has gone, or leads elsewhere now; exchange: both exist afterwards. The kernel knows the parents. */
 void inode_unname(struct inodes *all, const struct inode *parent, const char *name);
-int inode_rename(struct inodes *all, struct inode *parent, const char *name, struct inode *new_parent,
-		 const char *new_name, bool exchange) _must_check_;
+[[nodiscard]] int inode_rename(struct inodes *all, struct inode *parent, const char *name, struct inode *new_parent,
+			       const char *new_name, bool exchange);
 
 /* Its path on its node, with name behind it unless that is nullptr. 0, ENAMETOOLONG, or ESTALE: it has lost its name.
  */
-int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX + 1]) _must_check_;
+[[nodiscard]] int inode_path(const struct inode *i, const char *name, char ret[static PATH_MAX + 1]);
 
 uint64_t inode_identity(const struct inode *i); /* for a question by its path: files.h */
 /* The same for a question about a name in it. 0 while the kernel may have come here by a path that is right. */

@@ -20,6 +20,6 @@
 bool leader_has_follower(void);
 /* Calls fn, which must touch nothing of the loop's. slow: the lead is passed on at once. False: another thread leads by
  * now, and round() must return without touching anything of the loop's either. */
-bool leader_call(void (*fn)(void *arg), void *arg, bool slow) _must_check_;
+[[nodiscard]] bool leader_call(void (*fn)(void *arg), void *arg, bool slow);
 
 #endif

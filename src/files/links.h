@@ -11,7 +11,7 @@
 
 /* Sets link->target from the data of an answer with its entry. dir is where the tree is mounted. Returns 0 or ENOMEM.
  */
-int link_set_target(struct inode *link, const char *dir, struct wire_bytes data) _must_check_;
+[[nodiscard]] int link_set_target(struct inode *link, const char *dir, struct wire_bytes data);
 /* Returns what a new link in parent has to store, so that it leads to target. The result may point into target. */
 const char *link_stored_target(const struct inode *parent, const char *dir, const char *target);
 

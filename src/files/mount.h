@@ -24,12 +24,12 @@ struct mount {
 
 /* Makes the directory when it is missing. The type is fuse.godwit, or fuse.godwit-fs for a file system of that node.
  * arg: what fuse_req_userdata() gives. -errno with e. */
-int mount_open(struct mount *m, struct loop *loop, const char *dir, const char *node,
-	       const struct fuse_lowlevel_ops *ops, void *arg, struct err *e) _must_check_;
+[[nodiscard]] int mount_open(struct mount *m, struct loop *loop, const char *dir, const char *node,
+			     const struct fuse_lowlevel_ops *ops, void *arg, struct err *e);
 const struct mount *mount_of_request(void); /* the one whose request is being handed to ops */
 void mount_serve(struct mount *m, int most); /* so many of the requests that wait */
 /* Lets the kernel read so many bytes ahead, if init() asks for as many. Before the loop runs. -errno. */
-int mount_allow_readahead(const char *dir, unsigned bytes) _must_check_;
+[[nodiscard]] int mount_allow_readahead(const char *dir, unsigned bytes);
 void mount_close(struct mount *m);
 
 /* Are there files in the directory, or in another file system that is mounted on it? */

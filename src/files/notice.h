@@ -15,7 +15,7 @@ struct notices;
 
 typedef void (*notice_fn)(void *arg); /* is called by the loop */
 
-int notices_new(struct notices **ret, struct loop *loop) _must_check_;
+[[nodiscard]] int notices_new(struct notices **ret, struct loop *loop);
 /* len 0: to the end. */
 void notice_content(struct notices *n, const struct inode *i, off_t at, off_t len);
 /* Calls done when the kernel has forgotten what it was told to of that file so far; that may be at once. */

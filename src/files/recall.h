@@ -24,7 +24,7 @@ struct tree;
 /* Serves access(2) on the root of a verbatim view, by which a command announces its start. */
 void recall_renew(fuse_req_t req, fuse_ino_t top);
 /* Like remote_ask_for() with c as the argument, but calls fn at once if the answer is kept. Returns 0 or an errno. */
-int recall_ask(struct call *c, struct wire_files_ask *m, remote_fn fn) _must_check_;
+[[nodiscard]] int recall_ask(struct call *c, struct wire_files_ask *m, remote_fn fn);
 void recall_free(struct recall *k); /* nullptr is legal */
 
 /* deferred.c: a small file that was opened by a kept answer is read from its copy. It is opened on its node only if it

@@ -74,9 +74,9 @@ struct remote {
 /* That user's link; a new one is begun when there is none. nullptr: out of memory. */
 struct remote *remote_get(struct remotes *all, const char *node, uid_t uid, bool needed);
 /* Asks; fn may be nullptr, then nothing is answered. 0, or an errno: fn is not called. */
-int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
+[[nodiscard]] int remote_ask(struct remote *r, struct wire_files_ask *m, remote_fn fn, void *arg);
 /* The same for a thread that waits for the answer, and may be killed meanwhile. */
-int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, remote_fn fn, void *arg) _must_check_;
+[[nodiscard]] int remote_ask_for(struct remote *r, pid_t thread, struct wire_files_ask *m, remote_fn fn, void *arg);
 /* The same without an answer, for what need not wake the other node by itself. */
 void remote_mention(struct remote *r, struct wire_files_ask *m);
 /* May the answer to a write be given before it is done? Then it counts from here on, until remote_written(). */

@@ -13,7 +13,7 @@
 
 /* Returns the child, or the -errno that execve() is to give on the other node. Returns 0 for a script, which needs no
  * protection, and for a program that this node cannot load. */
-pid_t running_begin(int fd) _must_check_;
+[[nodiscard]] pid_t running_begin(int fd);
 void running_end(pid_t child); /* 0 is legal */
 
 #endif

@@ -25,11 +25,11 @@ struct serve_link {
 };
 
 /* It lives as long as the process. */
-int serve_new(struct serve **ret, const struct serve_link *link) _must_check_;
+[[nodiscard]] int serve_new(struct serve **ret, const struct serve_link *link);
 /* Runs the loop from now on, in one thread at a time. Not to be called from within the loop. */
 [[noreturn]] void serve_run(struct serve *s);
 /* Takes note of a question. -EPROTO, -ENOMEM: the link is to be ended. */
-int serve_ask(struct serve *s, const struct wire_files_ask *m) _must_check_;
+[[nodiscard]] int serve_ask(struct serve *s, const struct wire_files_ask *m);
 
 /* serve_leases.c */
 void serve_wanted(struct serve *s); /* SIGIO: somebody wants to write to a file that may be kept */

@@ -31,7 +31,7 @@ struct state {
 	size_t next_refused;
 };
 
-int state_open(struct state *s, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int state_open(struct state *s, struct loop *loop, const char *run, const char *dir, struct err *e);
 void state_close(struct state *s);
 
 #endif

@@ -29,7 +29,7 @@ struct submounts {
 	struct loop_watch *expiry;
 };
 
-int submounts_open(struct tree *t) _must_check_; /* -errno */
+[[nodiscard]] int submounts_open(struct tree *t); /* -errno */
 void submounts_close(struct tree *t);
 /* Answers the lookup c, which has found the mount point e, at once or later. root_dev is that of the node's root. */
 void submounts_cross(struct call *c, const struct wire_file_entry *e, uint64_t root_dev);

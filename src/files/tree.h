@@ -118,7 +118,7 @@ void root_read(fuse_req_t req, size_t size, off_t off);
 
 /* call.c */
 /* For a request about a file of another node. nullptr: it was answered with an error. */
-struct call *call_new(fuse_req_t req, fuse_ino_t ino) _must_check_;
+[[nodiscard]] struct call *call_new(fuse_req_t req, fuse_ino_t ino);
 void call_free(struct call *c);
 void call_fail(struct call *c, int error); /* answers, and frees it; error may be -errno; 0: all is well */
 void call_ask(struct call *c, struct wire_files_ask *m, remote_fn fn);
@@ -173,9 +173,9 @@ void locking_forget_owner(const struct file *f, uint64_t owner); /* its record l
 void locking_forget_file(struct file *f);
 
 /* tree.c */
-int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int tree_open(struct tree *t, struct loop *loop, const char *run, const char *dir, struct err *e);
 /* Mounts a connection for the tree itself, or for a file system of that node. -errno with e. */
-int tree_mount(struct tree *t, struct mount *m, const char *dir, const char *node, struct err *e) _must_check_;
+[[nodiscard]] int tree_mount(struct tree *t, struct mount *m, const char *dir, const char *node, struct err *e);
 void tree_read_requests(struct tree *t); /* serves those that the kernel has queued, on all connections */
 void tree_close(struct tree *t);
 

@@ -7,6 +7,6 @@
 
 /* Turns the copy of the maker's agent into the agent of the child that a->handover describes. The agent has a new,
  * empty event loop afterwards. Returns 0 or -errno. */
-int child_adopt(struct agent *a) _must_check_;
+[[nodiscard]] int child_adopt(struct agent *a);
 
 #endif

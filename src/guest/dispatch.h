@@ -6,14 +6,14 @@
 #include "guest/core/threads.h"
 
 /* Starts to take calls from the filter's listener. Returns 0 or -ENOMEM. */
-int dispatch_listen(struct agent *a) _must_check_;
+[[nodiscard]] int dispatch_listen(struct agent *a);
 /* Starts to take the calls that other agents of the family pass on. Returns 0 or -ENOMEM. */
-int dispatch_listen_to_family(struct agent *a) _must_check_;
+[[nodiscard]] int dispatch_listen_to_family(struct agent *a);
 /* Dispatches the calls again that are held for a loan, for its content or for their turn. */
 void dispatch_waiting(struct agent *a);
 /* Dispatches the calls again that task/fork_lock.c has deferred. */
 void dispatch_deferred(struct agent *a);
 /* Handles REPLY. */
-int agent_reply(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int agent_reply(struct agent *a, const uint8_t *body, size_t n);
 
 #endif

@@ -12,9 +12,9 @@ void heartbeat_start(struct agent *a);
 /* Forgets the maker's timer in the agent of a child, which has an event loop of its own. */
 void heartbeat_forget(struct agent *a);
 /* These functions handle LINK_PING and LINK_PATIENCE. */
-int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n) _must_check_;
-int heartbeat_set_patience(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int heartbeat_answer(struct agent *a, const uint8_t *body, size_t n);
+[[nodiscard]] int heartbeat_set_patience(struct agent *a, const uint8_t *body, size_t n);
 /* Encodes LINK_PONG for the ping `id`, or unprompted with 0. It leaves with the next message that is sent. */
-int agent_tell_used(struct agent *a, uint64_t id) _must_check_;
+[[nodiscard]] int agent_tell_used(struct agent *a, uint64_t id);
 
 #endif

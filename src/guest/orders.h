@@ -15,7 +15,7 @@ struct orders *orders_new(void);
 /* Connects to godwitd, and retries until it is there. The argument is the agent. */
 void orders_connect(void *arg);
 /* Greets godwitd on a connection that is already open, and takes ownership of it. */
-int orders_greet(struct agent *a, int fd) _must_check_;
+[[nodiscard]] int orders_greet(struct agent *a, int fd);
 /* Forgets the maker's orders in the agent of a child. */
 void orders_forget(struct agent *a);
 /* Handles one of ORDERS_SIGNALS that the agent has received. */
@@ -23,6 +23,6 @@ void orders_signalled(struct agent *a, int sig);
 /* Checks whether the guest has received one of them. */
 void orders_check_signals(struct agent *a);
 /* Asks home to take the guest back. a->evicted must be set, and the guest must be running. */
-int orders_evict(struct agent *a) _must_check_;
+[[nodiscard]] int orders_evict(struct agent *a);
 
 #endif

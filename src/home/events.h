@@ -6,6 +6,6 @@
 #include "home/core/shepherd.h"
 
 /* Registers them with a new loop, which may be that of a child's shepherd. */
-int shepherd_watch_events(struct shepherd *s) _must_check_;
+[[nodiscard]] int shepherd_watch_events(struct shepherd *s);
 
 #endif

@@ -13,7 +13,7 @@ void orders_forget(struct shepherd *s); /* Drops the parent's connection and ord
 void shepherd_connect_helper(void *arg);
 /* Takes over `helper` as the connection to godwitd. `link_id` names the only link of a process that was forked on a
  * host, and is otherwise 0. */
-int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id) _must_check_;
+[[nodiscard]] int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id);
 enum order_result orders_carry_out(struct shepherd *s, enum order_place which);
 
 #endif

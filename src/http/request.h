@@ -17,7 +17,7 @@ struct http_request {
 };
 
 /* head: a NUL-terminated text up to and with its empty line. 0 or -EBADMSG. */
-int http_parse(const char *head, struct http_request *ret) _must_check_;
+[[nodiscard]] int http_parse(const char *head, struct http_request *ret);
 /* How often the field is there; its last value is in buf. One that does not fit counts as several. */
 int http_field(const struct http_request *r, const char *name, char *buf, size_t cap);
 /* The length of the body. -ENODATA: it is not given once, or comes in chunks; -EBADMSG: it is no number. */

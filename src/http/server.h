@@ -22,9 +22,9 @@ struct http_client {
 };
 
 /* Calls serve() in a child for each connection, until `until` hangs up, unless that is -1. 0 or -errno. */
-int http_serve(int listener, int until, void (*serve)(void *arg, struct http_client *c), void *arg) _must_check_;
+[[nodiscard]] int http_serve(int listener, int until, void (*serve)(void *arg, struct http_client *c), void *arg);
 
-int http_read_head(struct http_client *c) _must_check_; /* into c->head; -EMSGSIZE: it is too long */
+[[nodiscard]] int http_read_head(struct http_client *c); /* into c->head; -EMSGSIZE: it is too long */
 const char *http_read_body(struct http_client *c, size_t n); /* nullptr: it does not come, or is too long */
 bool http_send(int fd, const char *p, size_t n);
 

@@ -36,7 +36,7 @@ struct image_threads {
 	size_t n;
 };
 /* The list owns the thread on success. -ENOMEM, -E2BIG. */
-int image_threads_add(struct image_threads *l, struct image_thread *t) _must_check_;
+[[nodiscard]] int image_threads_add(struct image_threads *l, struct image_thread *t);
 void image_threads_release(struct image_threads *l); /* frees the threads, too */
 struct image_thread *image_threads_find(const struct image_threads *l, pid_t tid);
 
@@ -55,11 +55,11 @@ struct image_head {
 };
 
 /* Encodes IMAGE_BEGIN into out, or reads it. */
-int image_head_encode(const struct image_head *h, struct buf *out) _must_check_;
-int image_head_decode(struct image_head *ret, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int image_head_encode(const struct image_head *h, struct buf *out);
+[[nodiscard]] int image_head_decode(struct image_head *ret, const uint8_t *body, size_t n);
 /* The same for IMAGE_THREAD. */
-int image_thread_encode(const struct image_thread *t, struct buf *out) _must_check_;
-int image_thread_decode(struct image_thread *ret, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int image_thread_encode(const struct image_thread *t, struct buf *out);
+[[nodiscard]] int image_thread_decode(struct image_thread *ret, const uint8_t *body, size_t n);
 
 /* Offsets in the memfd of a guest: the file's number above, the place in the file below. There is no file 0: the first
  * VDSO_STUB_SIZE bytes are the stub, and what stands in for home's vvar lies before the first file. */
@@ -114,37 +114,37 @@ struct builder {
 };
 
 /* t is stopped and all its signals are blocked. For a deputy, files is the list whose numbers the image uses. */
-int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track) _must_check_;
-int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files) _must_check_;
+[[nodiscard]] int builder_init_fresh(struct builder *b, struct tracee *t, int memfd, int uffd, bool track);
+[[nodiscard]] int builder_init_deputy(struct builder *b, struct tracee *t, const struct image_maps *files);
 /* The deputy's mappings with their flags, which the builder would otherwise read itself. They must not change later. */
-int builder_set_current(struct builder *b, const struct image_maps *maps, struct err *e) _must_check_;
+[[nodiscard]] int builder_set_current(struct builder *b, const struct image_maps *maps, struct err *e);
 void builder_release(struct builder *b);
 
 /* Takes one IMAGE_* frame. 0: more to come, 1: the image is complete and built, but for the registers. A fresh task may
  * get mappings and IMAGE_AHEAD before IMAGE_BEGIN: they are laid out, and memory is had for the runs (at most 10 s are
  * spent on that); the image's own mappings then decide which of them are made again.
  * -EPROTO and others with the sentence in e. */
-int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
+[[nodiscard]] int builder_frame(struct builder *b, const struct wire_header *h, const uint8_t *body, struct err *e);
 /* While the next frame is awaited: does a little of what the end of the image needs. 1: there may be more. */
-int builder_use_pause(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int builder_use_pause(struct builder *b, struct err *e);
 
 /* A call of the task that is only needed to have succeeded. It is put off until builder_run(), which makes all of them
  * with one stop: on a busy node each stop may cost a time slice. */
-int builder_call(struct builder *b, struct err *e, const char *what, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2,
-		 uint64_t a3, uint64_t a4, uint64_t a5) _must_check_;
-int builder_run(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int builder_call(struct builder *b, struct err *e, const char *what, unsigned nr, uint64_t a0,
+			       uint64_t a1, uint64_t a2, uint64_t a3, uint64_t a4, uint64_t a5);
+[[nodiscard]] int builder_run(struct builder *b, struct err *e);
 /* Fresh: writes what a call points to, BUILD_DATA_SIZE bytes of room; *ret is its address. */
 #define BUILD_DATA_SIZE 0x1000
-int builder_data(struct builder *b, size_t at, const void *p, size_t n, uint64_t *ret) _must_check_;
+[[nodiscard]] int builder_data(struct builder *b, size_t at, const void *p, size_t n, uint64_t *ret);
 
 /* After the image: memory-manager fields, name. On a fresh task the calls wait for builder_run(); a deputy has nothing
  * of ours afterwards. */
-int builder_finish(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int builder_finish(struct builder *b, struct err *e);
 /* Gives a stopped task, all of whose signals are blocked, what is a thread's own, but for the registers. */
-int builder_finish_thread(struct builder *b, struct tracee *t, const struct image_thread *image,
-			  struct err *e) _must_check_;
+[[nodiscard]] int builder_finish_thread(struct builder *b, struct tracee *t, const struct image_thread *image,
+					struct err *e);
 /* Unmaps the stub, which a deputy still has when its building has failed; of a fresh task only registers can be set
  * afterwards. */
-int builder_drop_stub(struct builder *b) _must_check_;
+[[nodiscard]] int builder_drop_stub(struct builder *b);
 
 #endif

@@ -54,27 +54,27 @@ struct capture {
 
 /* Registers, extended state, rseq and robust list of the stopped task into ret; a running restartable sequence is
  * aborted. */
-int capture_thread(struct tracee *t, struct image_thread *ret, struct err *e) _must_check_;
+[[nodiscard]] int capture_thread(struct tracee *t, struct image_thread *ret, struct err *e);
 
 /* While the task still runs: sends its mappings, and in IMAGE_AHEAD where most of its pages are, so that the target can
  * lay out and have memory ready before the freeze. Whatever changes afterwards costs only time. */
-int capture_announce(struct capture *c, struct link *link, struct err *e) _must_check_;
+[[nodiscard]] int capture_announce(struct capture *c, struct link *link, struct err *e);
 
 /* Sends IMAGE_BEGIN, all threads, all mappings but scratch ones, all pages that must travel now, IMAGE_END. */
-int capture_send(struct capture *c, struct image_head *h, const struct image_threads *threads, struct link *link,
-		 struct err *e) _must_check_;
+[[nodiscard]] int capture_send(struct capture *c, struct image_head *h, const struct image_threads *threads,
+			       struct link *link, struct err *e);
 /* Answers a POSTCOPY_REQUEST for memory that capture_send() has left, of a task that stands still or whose memory
  * nobody changes. buffer: room for `room` bytes. -EPROTO: it may not ask that; -EFAULT: a page cannot be read. */
-int capture_give(struct capture *c, const struct wire_postcopy_request *m, uint8_t *buffer, size_t room,
-		 struct link *link) _must_check_;
+[[nodiscard]] int capture_give(struct capture *c, const struct wire_postcopy_request *m, uint8_t *buffer, size_t room,
+			       struct link *link);
 /* The source runs: chooses the big mappings of c->maps, and tells them in PRECOPY_VMAS. Their memory is tracked from
  * then on, by the source's own userfaultfd. uffd -1: it is already, and only what was written is sent. */
-int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link) _must_check_;
+[[nodiscard]] int capture_choose(struct capture *c, struct capture_ahead *ahead, int uffd, struct link *link);
 /* Answers PRECOPY_NEXT. 0 or -errno */
-int capture_ahead(struct capture *c, struct capture_ahead *ahead, struct link *link, struct err *e) _must_check_;
+[[nodiscard]] int capture_ahead(struct capture *c, struct capture_ahead *ahead, struct link *link, struct err *e);
 /* A file is mapped there. Of its pages the image has only the written ones, so none may be taken before. -ENOMEM */
-int capture_ahead_without(struct capture_ahead *a, uint64_t start, uint64_t end) _must_check_;
+[[nodiscard]] int capture_ahead_without(struct capture_ahead *a, uint64_t start, uint64_t end);
 /* Sends only the pages of one range, all of them (the vdso, for an image that is passed on). */
-int capture_send_range(struct capture *c, uint64_t start, uint64_t end, struct link *link, struct err *e) _must_check_;
+[[nodiscard]] int capture_send_range(struct capture *c, uint64_t start, uint64_t end, struct link *link, struct err *e);
 
 #endif

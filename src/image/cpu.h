@@ -16,17 +16,17 @@
 void cpu_layout_here(struct cpu_layout *ret);
 
 /* Reads the extended state of a stopped task; buf has XSTATE_MAX bytes; length or -errno. */
-ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf) _must_check_;
+[[nodiscard]] ssize_t cpu_get_xstate(struct tracee *t, uint8_t *buf);
 /* Brings a state of n bytes from layout `from` into layout `to`, whose size is given; the rest of it becomes zero.
  * -EPROTO, -ENOEXEC. */
-int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, const uint8_t *state, size_t n,
-		       const struct cpu_layout *from) _must_check_;
+[[nodiscard]] int cpu_convert_xstate(uint8_t *ret, size_t size, const struct cpu_layout *to, const uint8_t *state,
+				     size_t n, const struct cpu_layout *from);
 /* Bytes that a state of this layout takes. */
 size_t cpu_layout_size(const struct cpu_layout *l);
 /* Does every component lie where a state, and what a signal's frame has behind it, has room? For one from a peer. */
 bool cpu_layout_valid(const struct cpu_layout *l);
 /* Gives a stopped task the state that was read on a CPU of layout `from`. */
-int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from) _must_check_;
+[[nodiscard]] int cpu_set_xstate(struct tracee *t, const uint8_t *state, size_t n, const struct cpu_layout *from);
 /* What a thread with this state has turned on that cannot travel, as the end of a sentence: "it uses ..."; or nullptr.
  */
 const char *cpu_xstate_confines(const uint8_t *state, size_t n);
@@ -39,7 +39,7 @@ struct cpu_rseq {
 	uint32_t len, sig;
 };
 #define CPU_RSEQ_SECTION 32 /* bytes that tell of a critical section: struct rseq_cs */
-int cpu_get_rseq(struct tracee *t, struct cpu_rseq *ret) _must_check_;
-int cpu_rseq_abort(struct tracee *t, const struct cpu_rseq *rseq, struct regs *regs) _must_check_;
+[[nodiscard]] int cpu_get_rseq(struct tracee *t, struct cpu_rseq *ret);
+[[nodiscard]] int cpu_rseq_abort(struct tracee *t, const struct cpu_rseq *rseq, struct regs *regs);
 
 #endif

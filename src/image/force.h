@@ -16,6 +16,6 @@
 void force_probe(void); /* for force_check(); while this process may still open its own memory */
 bool force_is_denied(struct tracee *t, uint64_t protected_page);
 /* Of a frozen process at home, after sparse_mark(): 0, or -EPERM with e if it has a page that cannot be read. */
-int force_check(struct tracee *t, const struct image_maps *m, int pagemap_fd, struct err *e) _must_check_;
+[[nodiscard]] int force_check(struct tracee *t, const struct image_maps *m, int pagemap_fd, struct err *e);
 
 #endif

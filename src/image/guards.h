@@ -20,20 +20,20 @@ bool guards_known(void);
 /* Linux 6.13 and 6.14: it has, and shows them as if they were swapped out. */
 bool guards_hidden(int pagemap_fd);
 /* Those in the mappings of a task, into ret: of each only start and end. 0 or -errno. */
-int guards_find(struct image_maps *ret, int pagemap_fd, pid_t pid, const struct image_maps *maps,
-		struct err *e) _must_check_;
+[[nodiscard]] int guards_find(struct image_maps *ret, int pagemap_fd, pid_t pid, const struct image_maps *maps,
+			      struct err *e);
 /* The same in [start, end), for a kernel that hides them: pages that cannot be read. */
-int guards_find_hidden(struct image_maps *ret, int pagemap_fd, pid_t pid, uint64_t start, uint64_t end) _must_check_;
+[[nodiscard]] int guards_find_hidden(struct image_maps *ret, int pagemap_fd, pid_t pid, uint64_t start, uint64_t end);
 /* The first part of [at, end) that lies in a guard or outside of all: it goes up to *ret_end. True: in a guard. */
 bool guards_part(const struct image_maps *guards, uint64_t at, uint64_t end, uint64_t *ret_end);
 
 /* The mapping v as it travels, from `at` on; returns where the next part begins. */
 uint64_t guards_encode(const struct image_maps *guards, const struct image_vma *v, uint64_t at, struct wire_vma *ret);
 /* Takes a mapping that has come into the lists of mappings and guards. -ENOMEM */
-int guards_decode(struct image_maps *maps, struct image_maps *guards, const struct wire_vma *v) _must_check_;
+[[nodiscard]] int guards_decode(struct image_maps *maps, struct image_maps *guards, const struct wire_vma *v);
 
 /* Guards the pages of the image, and no others, in a task that has all its mappings; what is there is dropped. A fresh
  * task is refused where the kernel has no guards, a deputy gets pages that nobody may touch. */
-int guards_make(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int guards_make(struct builder *b, struct err *e);
 
 #endif

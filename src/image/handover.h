@@ -27,7 +27,7 @@ struct handover {
 
 /* t is stopped, all its signals are blocked, and its registers lead into a call that lasts. Returns twice. -EAGAIN: no
  * process could be made, and t is as it was; on any other failure it is killed. Only the old process hears of it. */
-int handover_fork(struct tracee *t, struct handover *ret, struct err *e) _must_check_;
+[[nodiscard]] int handover_fork(struct tracee *t, struct handover *ret, struct err *e);
 /* In the new process: lets handover_fork() return in the old one. If that has gone, we end, and the task with us. */
 void handover_confirm(const struct handover *h);
 

@@ -41,19 +41,19 @@ struct inspect {
 
 /* Reads everything about pid into *ret and its mappings, with flags, into *maps (both replaced). 0, -ESRCH, -EACCES,
  * -EAGAIN: it is in the midst of an exec. Reasons do not make it fail. */
-int inspect_process(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;
+[[nodiscard]] int inspect_process(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e);
 /* The same for a process that has been inspected and whose mappings are what they were: looks at all but these, which
  * is what takes long. */
-int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, struct err *e) _must_check_;
+[[nodiscard]] int inspect_again(pid_t pid, struct inspect *x, const struct image_maps *maps, struct err *e);
 /* Adds REASON_TRACED if its code has a breakpoint or uprobe. inspect_again() does not look for those. */
 void inspect_probes(pid_t pid, struct inspect *x, const struct image_maps *m);
 /* The same without a look at its descriptors, for a process that will be looked at again when it stands: whoever looks
  * holds the file for a moment, and a program could see that a pipe's end which it has just closed is open. */
-int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e) _must_check_;
+[[nodiscard]] int inspect_running(pid_t pid, struct inspect *ret, struct image_maps *maps, struct err *e);
 struct proc_stat;
 struct image_mm inspect_memory_fields(const struct proc_stat *st); /* /proc has no brk, so it is start_brk */
 /* Signal masks and state letter only, from /proc/PID/status; cheap. */
-int inspect_signals(pid_t pid, struct inspect *ret) _must_check_;
+[[nodiscard]] int inspect_signals(pid_t pid, struct inspect *ret);
 
 /* Does a signal wait to be delivered to the process? sig 0: any that it does not block. False when it is gone. */
 bool inspect_pending(pid_t pid, int sig);

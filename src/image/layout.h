@@ -11,17 +11,17 @@
 
 /* Makes the target's mappings. On a fresh task they are there when it returns, and page faults in files' ranges are
  * ours. */
-int layout_make(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int layout_make(struct builder *b, struct err *e);
 
 /* Takes the body of IMAGE_AHEAD, which ends what comes before IMAGE_BEGIN: the mappings of a process that still runs,
  * and now where it has pages. */
-int layout_ahead(struct builder *b, const uint8_t *body, size_t n, struct err *e) _must_check_;
+[[nodiscard]] int layout_ahead(struct builder *b, const uint8_t *body, size_t n, struct err *e);
 
 /* Fresh: undoes what layout_make() has done against huge pages. The call waits for builder_run(). */
-int layout_allow_huge_pages(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int layout_allow_huge_pages(struct builder *b, struct err *e);
 /* Makes a part of t, which is of no file. The calls wait for builder_run(). */
-int layout_map_memory(struct builder *b, const struct image_vma *t, uint64_t start, uint64_t end,
-		      struct err *e) _must_check_;
+[[nodiscard]] int layout_map_memory(struct builder *b, const struct image_vma *t, uint64_t start, uint64_t end,
+				    struct err *e);
 /* The next mappings from addr on that have memory, private and not of a file, with nothing between them. */
 bool layout_next_memory(const struct builder *b, uint64_t addr, uint64_t *ret_start, uint64_t *ret_end);
 

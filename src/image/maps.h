@@ -17,20 +17,20 @@ void maps_release(struct image_maps *m);
 /* Reads /proc/PID/smaps (with_flags, walks the page tables: 1 ms for each 100 MB or so) or /proc/PID/maps, where
  * only prot, shared and the special names are known. 0 or -errno. The mappings in m are replaced; the numbers of
  * files that m knows already stay, so that two readings can be compared. */
-int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e) _must_check_;
+[[nodiscard]] int maps_read(struct image_maps *m, pid_t pid, bool with_flags, struct err *e);
 /* The same bit by bit, for one who has other work meanwhile. */
 struct maps_reader {
 	int fd;
 	char *text; /* nullptr: it is not open */
 	size_t len;
 };
-int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags) _must_check_;
-int maps_read_some(struct image_maps *m, struct maps_reader *from) _must_check_; /* appends; 1: there is more */
+[[nodiscard]] int maps_open(struct maps_reader *ret, pid_t pid, bool with_flags);
+[[nodiscard]] int maps_read_some(struct image_maps *m, struct maps_reader *from); /* appends; 1: there is more */
 void maps_close(struct maps_reader *from);
 /* The mapping at addr or the next one above, without the list: PROCMAP_QUERY. It has no flag but VMA_SHARED. Its file
  * gets a number in `files`, or none if that is nullptr. -ENOENT: there is no mapping; -ENOTTY: Linux before 6.11. */
-int maps_query_open(pid_t pid) _must_check_; /* the descriptor for that, or -errno */
-int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret) _must_check_;
+[[nodiscard]] int maps_query_open(pid_t pid); /* the descriptor for that, or -errno */
+[[nodiscard]] int maps_query(int fd, uint64_t addr, struct image_maps *files, struct image_vma *ret);
 bool maps_may_write_shared(pid_t pid); /* false: the kernel knows of no mapping that is shared and writable */
 /* For a few such questions on any kernel: before Linux 6.11, the list is read at the first one. */
 struct maps_probe {
@@ -39,13 +39,14 @@ struct maps_probe {
 	struct image_maps all;
 };
 struct maps_probe maps_probe_open(pid_t pid); /* an error shows at the first question */
-int maps_probe_at(struct maps_probe *p, uint64_t addr, struct image_vma *ret) _must_check_; /* -ENOENT: none holds it */
+[[nodiscard]] int maps_probe_at(struct maps_probe *p, uint64_t addr,
+				struct image_vma *ret); /* -ENOENT: none holds it */
 void maps_probe_anew(struct maps_probe *p); /* the mappings have changed */
 void maps_probe_close(struct maps_probe *p);
 /* Brings m up to date after the process has mapped a file at addr and changed no other file's range. */
-int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr) _must_check_;
+[[nodiscard]] int maps_read_one(struct image_maps *m, pid_t pid, uint64_t addr);
 /* Parses one text of either file; for tests and fuzzing. -EPROTO when it is not in the format of proc(5). */
-int maps_parse(struct image_maps *m, char *text) _must_check_;
+[[nodiscard]] int maps_parse(struct image_maps *m, char *text);
 
 #define MAPS_LINK_SIZE 80
 void maps_link(char ret[static MAPS_LINK_SIZE], pid_t pid, const struct image_vma *v); /* in /proc, to its file */
@@ -57,8 +58,8 @@ bool maps_read_head(pid_t pid, const struct image_vma *v, void *ret, size_t n);
 bool maps_is_nameless(const char *name);
 void maps_mark(const struct image_maps *m, struct image_vma *v); /* a shared mapping gets the flags of its file */
 
-int maps_append(struct image_maps *m, const struct image_vma *v) _must_check_;
-int maps_copy(struct image_maps *to, const struct image_maps *from) _must_check_; /* -ENOMEM leaves it empty */
+[[nodiscard]] int maps_append(struct image_maps *m, const struct image_vma *v);
+[[nodiscard]] int maps_copy(struct image_maps *to, const struct image_maps *from); /* -ENOMEM leaves it empty */
 /* Index of the first of n ascending ranges that ends above addr, n: none. Each has `size` bytes and begins with its
  * start and end, as struct image_vma does. */
 size_t maps_above(const void *v, size_t n, size_t size, uint64_t addr);
@@ -70,8 +71,8 @@ size_t maps_side_by_side(const struct image_maps *m, size_t i, uint32_t same);
 /* The same for mappings of any kind that are the process's own: not the vdso, its data, or scratch memory. */
 size_t maps_without_gap(const struct image_maps *m, size_t i);
 /* Puts *v into the list, in place of all or the parts of what lies there. -ENOMEM: unchanged. */
-int maps_replace(struct image_maps *m, const struct image_vma *v) _must_check_;
-int maps_remove(struct image_maps *m, uint64_t start, uint64_t end) _must_check_; /* the same, with nothing instead */
+[[nodiscard]] int maps_replace(struct image_maps *m, const struct image_vma *v);
+[[nodiscard]] int maps_remove(struct image_maps *m, uint64_t start, uint64_t end); /* the same, with nothing instead */
 /* Nothing of the list lies in [start,end). */
 bool maps_free(const struct image_maps *m, uint64_t start, uint64_t end);
 /* The number for a file, made if new; 0 when out of memory. */

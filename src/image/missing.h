@@ -24,12 +24,12 @@ void missing_release(struct missing *m); /* leaves an empty one */
 
 /* After -ENOMEM of one of these the list is of no use any more.
  * [start,end) is to come from home's address `home`, and nothing else that was awaited there. */
-int missing_add(struct missing *m, uint64_t start, uint64_t end, uint64_t home) _must_check_;
-int missing_add_spilled(struct missing *m, const uint8_t *body, size_t n) _must_check_; /* of IMAGE_SPILLED; -EPROTO */
+[[nodiscard]] int missing_add(struct missing *m, uint64_t start, uint64_t end, uint64_t home);
+[[nodiscard]] int missing_add_spilled(struct missing *m, const uint8_t *body, size_t n); /* of IMAGE_SPILLED; -EPROTO */
 /* Nothing is awaited in [start,end) any more. */
-int missing_cut(struct missing *m, uint64_t start, uint64_t end) _must_check_;
+[[nodiscard]] int missing_cut(struct missing *m, uint64_t start, uint64_t end);
 /* The guest has moved `len` bytes of its memory from one place to another, mremap(2). */
-int missing_move(struct missing *m, uint64_t from, uint64_t to, uint64_t len) _must_check_;
+[[nodiscard]] int missing_move(struct missing *m, uint64_t from, uint64_t to, uint64_t len);
 
 /* The part that has addr, or the next one above it; nullptr: there is none. */
 const struct missing_part *missing_from(const struct missing *m, uint64_t addr);

@@ -6,8 +6,8 @@
 #include "build.h"
 
 /* Once the mappings are laid out, and it is known what is held. Opens b->pagemap. 1: there may be more. */
-int old_pages_list_some(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int old_pages_list_some(struct builder *b, struct err *e);
 /* At the end of the image; lists the rest. -ENODATA: a page is not there that the host takes for kept. */
-int old_pages_drop(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int old_pages_drop(struct builder *b, struct err *e);
 
 #endif

@@ -10,7 +10,7 @@
 #include "image.h"
 
 /* /proc/PID/pagemap, which the functions here read; the caller closes it. -errno */
-int pages_open(pid_t pid) _must_check_;
+[[nodiscard]] int pages_open(pid_t pid);
 
 bool pages_can_skip(int pagemap_fd); /* do the scans below pass over what is empty at no cost? PAGEMAP_SCAN */
 
@@ -19,43 +19,44 @@ typedef int (*pages_fn)(void *ctx, uint64_t addr, uint64_t pages);
 
 /* Scans [start,end) of the process whose /proc/PID/pagemap is pagemap_fd. PAGEMAP_SCAN where the kernel has it (6.7),
  * else the plain file. 0 or -errno. */
-int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_scan(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
 /* The same for mappings of files. There the kernel's page of zeros counts, too: KSM puts it in the place of a page that
  * the process has cleared (use_zero_pages). written_only: the range is write-protect tracked (userfaultfd WP_ASYNC), so
  * only pages written since they were put there count; the caller knows that the kernel tracks. */
-int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_changed(int pagemap_fd, uint64_t start, uint64_t end, bool written_only, pages_fn fn,
+				void *ctx);
 /* pages_scan() for memory that is of no file, and faster. */
-int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_each(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
 /* Those of them that were written since they were protected. */
-int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_written(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
 /* Pages of a mapped file that the process has in its tables and has not changed. */
-int pages_clean(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_clean(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
 
 /* The first run of such pages in [start,end), at most max of them: *ret_at is where it begins and *ret_pages its
  * length. 0 pages: there is none up to *ret_at, from where to go on; at `end` all has been seen. For one who looks at a
  * big range of anonymous memory piece by piece. */
-int pages_next(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, uint64_t *ret_at,
-	       uint64_t *ret_pages) _must_check_;
+[[nodiscard]] int pages_next(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, uint64_t *ret_at,
+			     uint64_t *ret_pages);
 
 /* For anonymous memory that userfaultfd tracks by WP_ASYNC. -ENOTTY and others without such a kernel (6.7).
  * pages_take() is pages_next() of pages that were written since they were taken last, or of all, and takes them: the
  * caller reads them afterwards. Those that are not tracked always count as written.
  * pages_sort() is pages_scan() that also tells whether that is so, and takes nothing; -EPERM where nothing is tracked.
  */
-int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool all, uint64_t *ret_at,
-	       uint64_t *ret_pages) _must_check_;
+[[nodiscard]] int pages_take(int pagemap_fd, uint64_t start, uint64_t end, uint64_t max, bool all, uint64_t *ret_at,
+			     uint64_t *ret_pages);
 typedef int (*pages_sort_fn)(void *ctx, uint64_t addr, uint64_t pages, bool written);
-int pages_sort(int pagemap_fd, uint64_t start, uint64_t end, pages_sort_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_sort(int pagemap_fd, uint64_t start, uint64_t end, pages_sort_fn fn, void *ctx);
 
 /* pages_scan() of other pages: those that the process has guarded, MADV_GUARD_INSTALL (-EOPNOTSUPP before Linux 6.15);
  * and those that have no memory but something in the page table: swapped out, and in Linux 6.13 and 6.14 guarded. */
-int pages_guards(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
-int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx) _must_check_;
+[[nodiscard]] int pages_guards(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
+[[nodiscard]] int pages_swapped(int pagemap_fd, uint64_t start, uint64_t end, pages_fn fn, void *ctx);
 
 /* Is page addr there (in memory or swapped out)? 1, 0 or -errno. A write-protected page of a file that was dropped
  * leaves a marker, which looks swapped out. */
-int pages_present(int pagemap_fd, uint64_t addr) _must_check_;
-int pages_resident(int pagemap_fd, uint64_t addr) _must_check_; /* the same: in memory */
+[[nodiscard]] int pages_present(int pagemap_fd, uint64_t addr);
+[[nodiscard]] int pages_resident(int pagemap_fd, uint64_t addr); /* the same: in memory */
 /* Is one of them of no file, and in another process too, as after fork()? */
 bool pages_any_shared(int pagemap_fd, uint64_t addr, uint64_t pages);
 

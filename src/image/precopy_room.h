@@ -7,6 +7,6 @@
 
 /* While the process is away: the deputy gets new, empty memory in this place. 1: it keeps what it has there. -EEXIST:
  * it has something else there. */
-int precopy_room_make(struct builder *b, const struct image_vma *v, struct err *e) _must_check_;
+[[nodiscard]] int precopy_room_make(struct builder *b, const struct image_vma *v, struct err *e);
 
 #endif

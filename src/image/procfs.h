@@ -61,18 +61,18 @@ struct view_host {
 /* The text of maps or smaps: the guest's own mappings where they are anonymous, home's names for those of files, and
  * home's vdso. deputy: the same file of the deputy, changed. nullptr for out: only the sizes. 0, -ENOMEM, -EPROTO,
  * -E2BIG for more than VIEW_TEXT_MAX. */
-int view_maps(char *guest, char *deputy, uint64_t vdso_start, uint64_t vdso_end, struct buf *out,
-	      struct view_sizes *ret) _must_check_;
+[[nodiscard]] int view_maps(char *guest, char *deputy, uint64_t vdso_start, uint64_t vdso_end, struct buf *out,
+			    struct view_sizes *ret);
 /* The text of stat, statm or status; deputy: that of the deputy. 0, -ENOMEM, -EPROTO. */
-int view_figures(enum view_kind kind, const char *deputy, const struct view_host *host, const struct view_sizes *sizes,
-		 struct buf *out) _must_check_;
+[[nodiscard]] int view_figures(enum view_kind kind, const char *deputy, const struct view_host *host,
+			       const struct view_sizes *sizes, struct buf *out);
 
 /* The text of stat, statm or status of a process at home that stands still, as it reads it itself; traced: as long as
  * it has a tracer. */
-int view_running(enum view_kind kind, const char *stopped, const char *status, bool traced,
-		 struct buf *out) _must_check_;
+[[nodiscard]] int view_running(enum view_kind kind, const char *stopped, const char *status, bool traced,
+			       struct buf *out);
 /* The stat or status of another one's deputy, with this letter for its state and no tracer. 0, -ENOMEM, -EPROTO. */
-int view_with_state(enum view_kind kind, const char *deputy, char state, struct buf *out) _must_check_;
+[[nodiscard]] int view_with_state(enum view_kind kind, const char *deputy, char state, struct buf *out);
 /* Where in `now` goes on who has read `old` up to pos, both texts of the same file, made in different places: at the
  * same mapping, or the same line or word. */
 size_t view_position(enum view_kind kind, const char *old, size_t pos, const char *now);

@@ -7,6 +7,6 @@
 
 /* When the deputy has the pages of the image, with b->pagemap open. After an error, b->ruined says whether pages are
  * gone. */
-int rejoin_all(struct builder *b, struct err *e) _must_check_;
+[[nodiscard]] int rejoin_all(struct builder *b, struct err *e);
 
 #endif

@@ -22,24 +22,24 @@ struct sender {
 };
 
 /* As tracee_read(), for pages that are to travel. */
-int send_read(const struct capture *c, uint64_t addr, uint8_t *to, uint64_t pages) _must_check_;
+[[nodiscard]] int send_read(const struct capture *c, uint64_t addr, uint8_t *to, uint64_t pages);
 /* ctx: the sender; a pages_fn. */
-int send_pages(void *ctx, uint64_t addr, uint64_t pages) _must_check_;
+[[nodiscard]] int send_pages(void *ctx, uint64_t addr, uint64_t pages);
 /* Waits until the link has taken what is queued: all of it, or enough that memory does not grow. */
-int send_flush(const struct capture *c, struct link *link, bool all, struct err *e) _must_check_;
+[[nodiscard]] int send_flush(const struct capture *c, struct link *link, bool all, struct err *e);
 
 /* Is there so much memory that it is worth a special way? */
 bool send_is_big(const struct capture *c, uint64_t start, uint64_t end);
 
 /* postcopy.c. Names the big mappings, which follow later, and sends only what the guest needs at once. The others are
  * left to the caller: left[i] says whether mapping i was one of them. */
-int postcopy_leave(struct sender *s, const struct image_threads *threads, bool *left) _must_check_;
+[[nodiscard]] int postcopy_leave(struct sender *s, const struct image_threads *threads, bool *left);
 
 /* postcopy.c. Of memory that the source has not got whole, only what it has written; the target has the rest. */
-int postcopy_send_written(struct sender *s, uint64_t start, uint64_t end) _must_check_;
+[[nodiscard]] int postcopy_send_written(struct sender *s, uint64_t start, uint64_t end);
 
 /* precopy.c. The pages of n anonymous mappings side by side, but for those that the target has and that have not
  * changed since. */
-int precopy_send_rest(struct sender *s, const struct image_vma *v, size_t n) _must_check_;
+[[nodiscard]] int precopy_send_rest(struct sender *s, const struct image_vma *v, size_t n);
 
 #endif

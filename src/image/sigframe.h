@@ -55,15 +55,15 @@ uint64_t sigframe_return_address(const struct sigframe_action *action, uint64_t 
 
 /* Writes the frame of sig below the stack pointer, and makes c the state in which its handler begins. -EFAULT: the
  * stack cannot be written, or an alternate stack is too small for it: the kernel would force a SIGSEGV. */
-int sigframe_push(struct sigframe_context *c, const struct sigframe_signal *sig, const struct cpu_layout *home,
-		  const struct sigframe_memory *mem) _must_check_;
+[[nodiscard]] int sigframe_push(struct sigframe_context *c, const struct sigframe_signal *sig,
+				const struct cpu_layout *home, const struct sigframe_memory *mem);
 
 /* Reads the frame at which a thread calls rt_sigreturn(2) with stack pointer sp, and changes c accordingly; *mask and
  * *stack are what the kernel would set. -EFAULT; -ENOTSUP: the frame is none that a 64-bit program gets. */
-int sigframe_pop(struct sigframe_context *c, uint64_t sp, uint64_t *mask, struct sigframe_stack *stack,
-		 const struct sigframe_memory *mem) _must_check_;
+[[nodiscard]] int sigframe_pop(struct sigframe_context *c, uint64_t sp, uint64_t *mask, struct sigframe_stack *stack,
+			       const struct sigframe_memory *mem);
 
 /* Of the frame that a kernel has just written, at the stack pointer of its handler. -EFAULT. */
-int sigframe_trap(struct sigframe_trap *ret, uint64_t sp, const struct sigframe_memory *mem) _must_check_;
+[[nodiscard]] int sigframe_trap(struct sigframe_trap *ret, uint64_t sp, const struct sigframe_memory *mem);
 
 #endif

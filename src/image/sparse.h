@@ -18,7 +18,7 @@
 bool sparse_is_slow(int pagemap_fd, uint64_t bytes); /* to search a range of that size */
 bool sparse_is_too_much(int pagemap_fd, uint64_t writable_bytes);
 /* For a process with these mappings: 0, or -ENOTSUP with the sentence and REASON_NODE_NO_KERNEL in e. */
-int sparse_check(int pagemap_fd, const struct image_maps *m, struct err *e) _must_check_;
+[[nodiscard]] int sparse_check(int pagemap_fd, const struct image_maps *m, struct err *e);
 /* Gives VMA_RESERVED to the large mappings of m that have no page of their own, if together they are vast. For an
  * image, the process must be frozen. If that cannot be found out, none gets it. */
 void sparse_mark(struct image_maps *m, pid_t pid, int pagemap_fd);

@@ -74,30 +74,30 @@ void tracee_release(struct tracee *t); /* closes the fd; does not detach */
 
 /* PTRACE_SEIZE; threads that it makes are traced too, children by fork() only if tracee_fork() made it. It keeps
  * running. -ESRCH, -EPERM (also when traced by another). */
-int tracee_seize(struct tracee *t, struct err *e) _must_check_;
+[[nodiscard]] int tracee_seize(struct tracee *t, struct err *e);
 /* The same, and tracee_interrupt(); -ETIMEDOUT after ns. execve(2) in any thread holds a lock that PTRACE_SEIZE needs,
  * and waits for the other threads' ends, which only their tracer can take. Uses SIGALRM and ITIMER_REAL. */
-int tracee_seize_and_interrupt(struct tracee *t, uint64_t ns) _must_check_;
+[[nodiscard]] int tracee_seize_and_interrupt(struct tracee *t, uint64_t ns);
 /* From now on the task is killed when the tracer dies (on), or is let go (off). Task must be stopped. */
-int tracee_exitkill(struct tracee *t, bool on) _must_check_;
-int tracee_follow_forks(struct tracee *t, bool on) _must_check_; /* until any other option is set */
+[[nodiscard]] int tracee_exitkill(struct tracee *t, bool on);
+[[nodiscard]] int tracee_follow_forks(struct tracee *t, bool on); /* until any other option is set */
 /* From now on the task is told as ended before it lets go of anything, and goes on ending at tracee_let_end(). Task
  * must be stopped. */
-int tracee_hold_end(struct tracee *t) _must_check_;
+[[nodiscard]] int tracee_hold_end(struct tracee *t);
 bool tracee_end_is_held(const struct tracee *t); /* also if no wait has told so yet */
 /* A task that is held ends untraced. If it cannot, it is TRACEE_RUNNING again, and its end is to be waited for. */
 void tracee_let_end(struct tracee *t);
 
 /* Asks for a stop; the stop itself comes by tracee_wait(). Harmless when already stopped: another follows. */
-int tracee_interrupt(struct tracee *t) _must_check_;
+[[nodiscard]] int tracee_interrupt(struct tracee *t);
 /* Waits for the next stop or end. 0, -ETIMEDOUT, -ECHILD. t->stop tells. -ESRCH: it is a main thread that has ended,
  * and the other threads are to be waited for first. */
-int tracee_wait(struct tracee *t, uint64_t deadline_ns) _must_check_;
+[[nodiscard]] int tracee_wait(struct tracee *t, uint64_t deadline_ns);
 /* For all tasks: a wait asks once a second whether its task has a good reason to stand still. No deadline passes while
  * it has, nor soon afterwards. */
 void tracee_set_excuse(bool (*excuses)(void *arg, pid_t pid), void *arg);
 /* As tracee_wait() without waiting: 1 = changed, 0 = nothing new. */
-int tracee_poll(struct tracee *t) _must_check_;
+[[nodiscard]] int tracee_poll(struct tracee *t);
 void tracee_take_end(struct tracee *t); /* the same, but a stop is left untold */
 
 /* Has something happened to any task that we trace, that was not taken by tracee_wait() or tracee_poll() yet? One
@@ -111,30 +111,30 @@ int tracee_stands_before(const struct tracee *t);
 
 enum tracee_resume { TRACEE_CONT, TRACEE_TO_SYSCALL, TRACEE_SINGLESTEP, TRACEE_LISTEN };
 /* Lets the task run; sig is delivered when it was in TRACEE_SIGNAL (0: swallowed). */
-int tracee_resume(struct tracee *t, enum tracee_resume how, int sig) _must_check_;
+[[nodiscard]] int tracee_resume(struct tracee *t, enum tracee_resume how, int sig);
 
 /* From TRACEE_SIGNAL: has the kernel begin a handler of sig (which the task must have said something about), and stops
  * before its first instruction; registers, extended ones too, are the handler's then, and the signal that it stood
  * before is gone. Whether sig is blocked does not matter, and stays. -EFAULT: the kernel could not write its frame. */
-int tracee_begin_handler(struct tracee *t, int sig, uint64_t deadline_ns) _must_check_;
+[[nodiscard]] int tracee_begin_handler(struct tracee *t, int sig, uint64_t deadline_ns);
 
-int tracee_get_regs(struct tracee *t, struct regs *ret) _must_check_;
-int tracee_set_regs(struct tracee *t, const struct regs *regs) _must_check_;
+[[nodiscard]] int tracee_get_regs(struct tracee *t, struct regs *ret);
+[[nodiscard]] int tracee_set_regs(struct tracee *t, const struct regs *regs);
 /* For a task at home that has just come to TRACEE_EVENT or TRACEE_GROUP: where the kernel hides what became of its last
  * call, that is found out. It may make the call again for that, and stands at one of the two stops afterwards. */
-int tracee_clarify(struct tracee *t) _must_check_;
+[[nodiscard]] int tracee_clarify(struct tracee *t);
 
 /* Does it run 32-bit code, or stand in or at the end of a call by `int 0x80`? REG_CALL is then a number of another
  * table. */
 bool tracee_is_compat(struct tracee *t, const struct regs *regs);
 
 /* Blocks every signal in the task, so that injected calls cannot be interrupted; and undoes it. */
-int tracee_mask_all(struct tracee *t) _must_check_;
-int tracee_unmask(struct tracee *t) _must_check_;
-int tracee_set_mask(struct tracee *t, uint64_t mask) _must_check_; /* its own, while not all are blocked */
+[[nodiscard]] int tracee_mask_all(struct tracee *t);
+[[nodiscard]] int tracee_unmask(struct tracee *t);
+[[nodiscard]] int tracee_set_mask(struct tracee *t, uint64_t mask); /* its own, while not all are blocked */
 /* The task stands at the entry of a call, or before it, with its own mask: blocks these as well until its next stop but
  * that at an entry. */
-int tracee_mask_more(struct tracee *t, uint64_t set) _must_check_;
+[[nodiscard]] int tracee_mask_more(struct tracee *t, uint64_t set);
 /* Has the stopped task called prctl(PR_SET_SYSCALL_USER_DISPATCH)? Linux before 6.4 does not say. */
 bool tracee_dispatches_calls(const struct tracee *t);
 /* Does a signal wait for the stopped task, blocked or not? Two short calls, where inspect_pending() reads a file. */
@@ -154,45 +154,45 @@ bool tracee_takes_stop(struct tracee *t);
 uint64_t tracee_call_deadline(const struct tracee *t); /* for a call that begins now */
 /* Makes the stopped task execute call nr and gives the raw result in *ret. Needs syscall_ip and tracee_mask_all().
  * The registers are changed; the caller sets them again. -errno only when the tracing failed. */
-int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2, uint64_t a3,
-		   uint64_t a4, uint64_t a5) _must_check_;
+[[nodiscard]] int tracee_syscall(struct tracee *t, int64_t *ret, unsigned nr, uint64_t a0, uint64_t a1, uint64_t a2,
+				 uint64_t a3, uint64_t a4, uint64_t a5);
 
 /* Has the stopped task begin call nr and go on; its end, whatever cuts it short, is the next stop, TRACEE_EXIT. Needs
  * syscall_ip. The caller sets the registers again then. */
-int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], uint64_t deadline_ns) _must_check_;
+[[nodiscard]] int tracee_begin_syscall(struct tracee *t, unsigned nr, const uint64_t args[6], uint64_t deadline_ns);
 
 /* The same as tracee_syscall() for clone(flags, 0, pidfd, 0, 0), whose child is traced from its birth: its
  * pid here is in t->child, its first stop comes by tracee_wait(). *ret is the call's result. */
-int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd) _must_check_;
+[[nodiscard]] int tracee_fork(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t pidfd);
 /* clone(flags, 0, 0, child_tid, 0, word) with one stop instead of three, where a `ret` follows the instruction at
  * syscall_ip and a SIGSEGV does no harm: in a guest. *ret is an error, or 0: the task is still in the call,
  * TRACEE_CLONE. It may be given registers and resumed, and has the call's result then; for anything else,
  * tracee_end_call() comes first. */
-int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word) _must_check_;
-int tracee_end_call(struct tracee *t, int64_t *ret) _must_check_;
+[[nodiscard]] int tracee_fork_open(struct tracee *t, int64_t *ret, uint64_t flags, uint64_t child_tid, uint64_t word);
+[[nodiscard]] int tracee_end_call(struct tracee *t, int64_t *ret);
 /* The same as tracee_fork() by clone3(2), whose struct of `size` bytes lies at `args` in the task. */
-int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size) _must_check_;
+[[nodiscard]] int tracee_fork_as(struct tracee *t, int64_t *ret, uint64_t args, uint64_t size);
 
 /* Brings the task to a stop where the kernel still decides about restarting an interrupted call, with its own mask and
  * registers `regs`, whose result may be a restart code: whatever becomes of the tracer, it goes on rightly from there.
  */
-int tracee_settle(struct tracee *t, const struct regs *regs, uint64_t deadline_ns) _must_check_;
+[[nodiscard]] int tracee_settle(struct tracee *t, const struct regs *regs, uint64_t deadline_ns);
 /* tracee_settle(), then detached. Tasks stopped by job control stay stopped. */
-int tracee_leave(struct tracee *t, const struct regs *regs, uint64_t deadline_ns) _must_check_;
+[[nodiscard]] int tracee_leave(struct tracee *t, const struct regs *regs, uint64_t deadline_ns);
 
 /* Lets the task go from TRACEE_SIGNAL, with that signal; or (0) from the end of a call, or for another tracer. */
-int tracee_detach(struct tracee *t, int sig) _must_check_;
+[[nodiscard]] int tracee_detach(struct tracee *t, int sig);
 
 /* Memory, any protection. All of n bytes or -EFAULT. Not for pages that this process itself must supply. */
-int tracee_read(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
-int tracee_write(struct tracee *t, uint64_t addr, const void *p, size_t n) _must_check_;
+[[nodiscard]] int tracee_read(struct tracee *t, uint64_t addr, void *p, size_t n);
+[[nodiscard]] int tracee_write(struct tracee *t, uint64_t addr, const void *p, size_t n);
 /* -EFAULT also for a page that a userfaultfd has yet to give, which the others wait for. Slower. */
-int tracee_read_present(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
+[[nodiscard]] int tracee_read_present(struct tracee *t, uint64_t addr, void *p, size_t n);
 /* As the first two, but -EFAULT also where the task itself may not read or write. */
-int tracee_read_allowed(struct tracee *t, uint64_t addr, void *p, size_t n) _must_check_;
-int tracee_write_allowed(struct tracee *t, uint64_t addr, const void *p, size_t n) _must_check_;
+[[nodiscard]] int tracee_read_allowed(struct tracee *t, uint64_t addr, void *p, size_t n);
+[[nodiscard]] int tracee_write_allowed(struct tracee *t, uint64_t addr, const void *p, size_t n);
 
 /* Finds a `syscall` instruction inside [start,end) of the task and stores it in syscall_ip. -ENOENT if none. */
-int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end) _must_check_;
+[[nodiscard]] int tracee_find_syscall(struct tracee *t, uint64_t start, uint64_t end);
 
 #endif

@@ -20,13 +20,13 @@
 /* What messages call the file with this path. nullptr: it lies outside of /usr and /opt. */
 const char *twin_name(const char *path);
 /* Opens this node's file of such a name for reading. A descriptor, or -errno. */
-int twin_find(const char *name) _must_check_;
+[[nodiscard]] int twin_find(const char *name);
 /* The digests that this node has worked out since it was started; as root. A descriptor, or -errno. */
-int twin_table(const char *run_dir) _must_check_;
+[[nodiscard]] int twin_table(const char *run_dir);
 /* Of the file that fd has open for reading, whose attributes are st. A read lease that fd has stays as it is.
  * -ENOTSUP: it is no such file; -EFBIG: its digest is not known yet, and it has more than `most` bytes; -EAGAIN: it may
  * be written just now. */
-int twin_digest(int table, int fd, const struct stat *st, off_t most, uint8_t ret[static TWIN_DIGEST]) _must_check_;
+[[nodiscard]] int twin_digest(int table, int fd, const struct stat *st, off_t most, uint8_t ret[static TWIN_DIGEST]);
 /* Does the file still have the content that st describes? Ask after reading it. */
 bool twin_unchanged(int fd, const struct stat *st);
 

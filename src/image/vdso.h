@@ -62,11 +62,11 @@ struct vdso_copy {
 
 /* Overwrites in the image the entry of every exported function. Returns how many, or -EPROTO when the image is not
  * an ELF file that we understand (the process then cannot leave home). */
-int vdso_patch(uint8_t *image, size_t n, struct vdso_copy *c, struct err *e) _must_check_;
+[[nodiscard]] int vdso_patch(uint8_t *image, size_t n, struct vdso_copy *c, struct err *e);
 
 /* A guest may be stopped inside the stub or a patched entry, whose bytes mean something else at home. Its registers are
  * then put at the function's entry, or back at its caller. t reads its memory; end: of the image. */
-int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct regs *regs) _must_check_;
+[[nodiscard]] int vdso_leave(const struct vdso_copy *c, uint64_t end, struct tracee *t, struct regs *regs);
 
 /* May a handler return to ip on a host? If not, its frame is one of home's, and points into a function that the copy
  * lacks. t and end as above. */

@@ -12,8 +12,8 @@ struct vdso_range { /* inside the image */
 };
 
 /* Each gives 1; 0: it has none; -EPROTO: it is not an ELF file that we understand. */
-int vdso_find_function(const uint8_t *image, size_t n, const char *name, struct vdso_range *ret,
-		       struct err *e) _must_check_;
-int vdso_find_code(const uint8_t *image, size_t n, struct vdso_range *ret, struct err *e) _must_check_; /* .text */
+[[nodiscard]] int vdso_find_function(const uint8_t *image, size_t n, const char *name, struct vdso_range *ret,
+				     struct err *e);
+[[nodiscard]] int vdso_find_code(const uint8_t *image, size_t n, struct vdso_range *ret, struct err *e); /* .text */
 
 #endif

@@ -17,7 +17,7 @@
 #define CARRY_KEY_MAX WIRE_JOIN_GRANT_CA_KEY_MAX
 
 /* Passes one frame on to `out`. keys: the socket of godwit-keys. 0 or -errno. */
-int carry_frame(bool member, int keys, const struct wire_header *h, const uint8_t *body, struct buf *out) _must_check_;
+[[nodiscard]] int carry_frame(bool member, int keys, const struct wire_header *h, const uint8_t *body, struct buf *out);
 /* Until either end closes, or for JOINING_NS. Takes `outside` and `daemon` over. */
 void carry(const struct wire_keys_carry *order, int keys, int outside, int daemon);
 

@@ -22,8 +22,8 @@ struct couriers {
 };
 
 /* Returns its ticket, or -errno with e. connection stays the caller's, and *ret_socket, for the daemon, becomes so. */
-int64_t courier_start(struct couriers *couriers, const struct wire_keys_carry *order, int connection, int *ret_socket,
-		      struct err *e) _must_check_;
+[[nodiscard]] int64_t courier_start(struct couriers *couriers, const struct wire_keys_carry *order, int connection,
+				    int *ret_socket, struct err *e);
 struct courier *courier_find(struct couriers *couriers, uint64_t ticket, bool member); /* nullptr: none */
 void courier_forget(struct courier *c); /* it goes on */
 

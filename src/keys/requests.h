@@ -20,7 +20,7 @@ struct monitor {
 };
 
 /* Waits for one request on the socket, and answers it. -errno: the daemon has gone, or has sent something else. */
-int requests_serve(struct monitor *m, int daemon) _must_check_;
+[[nodiscard]] int requests_serve(struct monitor *m, int daemon);
 void requests_end(struct monitor *m); /* wipes all */
 
 #endif

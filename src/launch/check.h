@@ -12,20 +12,20 @@
 #include "base/system_account.h"
 
 /* daemon: pid of the daemon that asks. 0, -ESRCH or -EPERM with e. */
-int check_target(int64_t pid, pid_t daemon, struct err *e) _must_check_;
+[[nodiscard]] int check_target(int64_t pid, pid_t daemon, struct err *e);
 
 /* Has the launcher the capabilities that such a helper cannot do without? 0, or -ENOTSUP with e. */
 enum helper_role { ROLE_SHEPHERD, ROLE_AGENT };
-int check_rights(enum helper_role role, struct err *e) _must_check_;
+[[nodiscard]] int check_rights(enum helper_role role, struct err *e);
 
 /* Whose commands may be executed here when another node asks for it. */
 enum exec_users { EXEC_NOBODY, EXEC_USERS /* no system accounts */, EXEC_ALL, EXEC_USERS__MAX };
-int exec_users_find(const char *word, enum exec_users *ret) _must_check_; /* -EINVAL */
+[[nodiscard]] int exec_users_find(const char *word, enum exec_users *ret); /* -EINVAL */
 
 /* daemon: its user id. Whether name and number belong together, the executor finds out itself. 0 or -EPERM with e. */
-int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e) _must_check_;
+[[nodiscard]] int check_user(const char *user, uid_t uid, uid_t daemon, enum exec_users who, struct err *e);
 
 /* May it be called for users? It must be a file that root alone can change. 0, or -errno with e. */
-int check_hook(const char *program, struct err *e) _must_check_;
+[[nodiscard]] int check_hook(const char *program, struct err *e);
 
 #endif

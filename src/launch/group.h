@@ -26,23 +26,23 @@ struct group {
 
 /* Where it belongs, from the texts of /proc/self/mounts and /proc/self/cgroup; tag ends the name; unit: version 2 has
  * that unit, beside the launcher's own. -ENOTSUP with e: this machine has no such controller. */
-int group_place(struct group *g, const char *controller, const char *name, const char *tag, bool unit,
-		const char *mounts, const char *cgroup, struct err *e) _must_check_;
+[[nodiscard]] int group_place(struct group *g, const char *controller, const char *name, const char *tag, bool unit,
+			      const char *mounts, const char *cgroup, struct err *e);
 /* The same for this process. Launchers with other run directories than /run/godwit have groups of their own. */
-int group_find(struct group *g, const char *controller, const char *name, const char *run, struct err *e) _must_check_;
+[[nodiscard]] int group_find(struct group *g, const char *controller, const char *name, const char *run, struct err *e);
 /* The cgroup.procs of godwit-helpers.service, from the same texts or for this process. False: there is none with
  * version 1, nor for a launcher that is not that of godwit-launcher.service. */
 bool group_place_helpers(char *procs, size_t cap, const char *mounts, const char *cgroup);
 bool group_find_helpers(char *procs, size_t cap);
 /* Makes it, if it is not there. -errno with e; -ENOTSUP: it is there, but version 2 has not given it the controller. */
-int group_make(const struct group *g, const char *controller, struct err *e) _must_check_;
+[[nodiscard]] int group_make(const struct group *g, const char *controller, struct err *e);
 /* Tells systemd-oomd not to kill it: guests that are held at memory.high look like a shortage, but are about to go
  * home. oomd chooses among leaves, and reads the mark of the leaf alone, if root owns it:
  * oomd_fetch_cgroup_oom_preference() in systemd. Every supported kernel takes the mark from the group's owner; version
  * 1 has no oomd. */
 void group_spare(const struct group *g);
 /* Puts the process into it, with all its descendants. -errno for the process itself. */
-int group_take_tree(const struct group *g, pid_t pid) _must_check_;
+[[nodiscard]] int group_take_tree(const struct group *g, pid_t pid);
 /* Removes it. -EBUSY: somebody lives in it. */
 int group_remove(const struct group *g);
 

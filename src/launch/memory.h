@@ -16,13 +16,14 @@
 /* Makes it, with a limit of so many bytes (0: none yet), which `user` may change. Writes the name of the file that
  * takes new members. -errno with e; nothing is left behind then, but for -ENOTSUP: members can be taken, but there is
  * no limit. */
-int memory_make(const struct group *g, uint64_t bytes, uid_t user, char *procs, size_t cap, struct err *e) _must_check_;
+[[nodiscard]] int memory_make(const struct group *g, uint64_t bytes, uid_t user, char *procs, size_t cap,
+			      struct err *e);
 /* Version 1: with sleep, who needs a page beyond the limit waits for it instead of being killed (patience.c ends that).
  * -ENOTSUP for version 2, where memory.high slows down whom memory.max would kill. */
-int memory_sleep(const struct group *g, bool sleep) _must_check_;
+[[nodiscard]] int memory_sleep(const struct group *g, bool sleep);
 /* Does somebody wait so? */
 bool memory_stuck(const struct group *g);
 /* A descriptor (eventfd, not blocking) that tells when somebody begins to wait, or the group is removed; or -errno. */
-int memory_events(const struct group *g) _must_check_;
+[[nodiscard]] int memory_events(const struct group *g);
 
 #endif

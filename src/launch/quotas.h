@@ -21,8 +21,8 @@ struct quotas { /* thousandths of a processor; 0: no limit */
 
 /* all: the group of all guests, with the controller cpu. The processes that the agent has made go into their group, and
  * what they make begins there. -errno with e. */
-int quotas_hold(const struct group *all, const struct quotas *q, pid_t agent, struct err *e) _must_check_;
-int quotas_change_job(const struct group *all, const char *job, uint32_t cpu_milli, struct err *e) _must_check_;
+[[nodiscard]] int quotas_hold(const struct group *all, const struct quotas *q, pid_t agent, struct err *e);
+[[nodiscard]] int quotas_change_job(const struct group *all, const char *job, uint32_t cpu_milli, struct err *e);
 /* Removes the groups that nobody lives in. -EBUSY: there are others. */
 int quotas_sweep(const struct group *all);
 

@@ -13,7 +13,7 @@
 
 /* Brings a process into the group of that user, whose name is that of `all` with the user's number. What the process
  * starts or has started is in it, too. -errno with e; -ENOTSUP: it is in it, but the group has no share of its own. */
-int shares_enter(const struct group *all, uid_t uid, pid_t pid, struct err *e) _must_check_;
+[[nodiscard]] int shares_enter(const struct group *all, uid_t uid, pid_t pid, struct err *e);
 /* Removes those groups in which nothing runs. -EBUSY: there are others. */
 int shares_sweep(const struct group *all);
 

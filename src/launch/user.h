@@ -7,6 +7,6 @@
 #include "base/err.h"
 
 /* For good, with the user's groups and a new environment. -ENOENT: no user has both that name and that id. */
-int user_become(const char *name, uid_t uid) _must_check_;
+[[nodiscard]] int user_become(const char *name, uid_t uid);
 
 #endif

@@ -26,7 +26,7 @@ struct dial_to {
 typedef void (*dial_fn)(void *arg, struct link *l, const struct err *e);
 
 /* Copies what it needs of `to`. nullptr with e: fn is not called. */
-struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, void *arg, struct err *e) _must_check_;
+[[nodiscard]] struct dial *dial_new(struct loop *loop, const struct dial_to *to, dial_fn fn, void *arg, struct err *e);
 void dial_forget(struct dial *d); /* nullptr is legal */
 void dial_abandon(struct dial *d); /* the same in a process that has only inherited it, and not its loop */
 

@@ -27,19 +27,20 @@ struct disk_seal {
 struct disk_file;
 
 /* Creates one in that directory, if `bytes` would fit into the share. The errors have REASON_NO_DISK. */
-int disk_file_create(struct disk_file **ret, const char *directory, enum disk_share share, uint64_t bytes,
-		     struct err *e) _must_check_;
+[[nodiscard]] int disk_file_create(struct disk_file **ret, const char *directory, enum disk_share share, uint64_t bytes,
+				   struct err *e);
 void disk_file_free(struct disk_file *f); /* It may be nullptr. */
 int disk_file_fd(const struct disk_file *f); /* The file keeps the descriptor. */
 bool disk_file_fits(struct disk_file *f); /* Returns false if the disk has since become too tight for the file. */
 
 /* Encrypts or decrypts in place the piece that belongs at offset `at`. -EBADMSG: it is not what was sealed there. */
-int disk_file_seal(struct disk_file *f, uint64_t at, uint8_t *p, size_t n, struct disk_seal *ret) _must_check_;
-int disk_file_unseal(struct disk_file *f, uint64_t at, uint8_t *p, size_t n, const struct disk_seal *seal) _must_check_;
+[[nodiscard]] int disk_file_seal(struct disk_file *f, uint64_t at, uint8_t *p, size_t n, struct disk_seal *ret);
+[[nodiscard]] int disk_file_unseal(struct disk_file *f, uint64_t at, uint8_t *p, size_t n,
+				   const struct disk_seal *seal);
 
 /* These transfer all bytes as they are, or return -errno. A write beyond the share gives -ENOSPC. */
-int disk_file_write(struct disk_file *f, uint64_t at, const void *p, size_t n) _must_check_;
-int disk_file_read(const struct disk_file *f, uint64_t at, void *p, size_t n) _must_check_;
-int disk_file_truncate(struct disk_file *f, uint64_t size) _must_check_;
+[[nodiscard]] int disk_file_write(struct disk_file *f, uint64_t at, const void *p, size_t n);
+[[nodiscard]] int disk_file_read(const struct disk_file *f, uint64_t at, void *p, size_t n);
+[[nodiscard]] int disk_file_truncate(struct disk_file *f, uint64_t size);
 
 #endif

@@ -81,8 +81,8 @@ void file_release(struct link *l);
 int compress_accept(SSL *ssl, const uint8_t **ret, uint8_t *ret_len, const uint8_t *offer, unsigned len, void *arg);
 void compress_settle(struct link *l); /* after the handshake */
 /* Decides how the head of `out` goes: sets `plain`, or moves a part to `first`. Both are empty. */
-int compress_next(struct link *l) _must_check_;
-int compress_take_part(struct link *l, const uint8_t *body, size_t len) _must_check_; /* adds to `frame` */
+[[nodiscard]] int compress_next(struct link *l);
+[[nodiscard]] int compress_take_part(struct link *l, const uint8_t *body, size_t len); /* adds to `frame` */
 void compress_look(struct link *l, uint64_t now_ns); /* frees what is not in use */
 void compress_free(struct link *l);
 

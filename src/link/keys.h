@@ -27,40 +27,40 @@ struct keys_pair {
 void keys_pair_release(struct keys_pair *p); /* wipes and frees the texts, not p */
 
 /* A new cluster. -ENOMEM; the caller releases *ret. */
-int keys_make_cluster(struct keys_pair *ret, struct err *e) _must_check_;
+[[nodiscard]] int keys_make_cluster(struct keys_pair *ret, struct err *e);
 /* A new node key with a certificate signed by the cluster's. name: 1 to LINK_NAME_MAX visible ASCII characters.
  * -EINVAL: a bad name, or ca is no cluster's pair. */
-int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int keys_make_node(struct keys_pair *ret, const struct keys_pair *ca, const char *name, struct err *e);
 /* SHA-256 over the cluster's public key (its SubjectPublicKeyInfo in DER), in hexadecimal. -EINVAL: not a certificate.
  */
-int keys_fingerprint_of(const char *ca_cert, char ret[KEYS_FINGERPRINT_SIZE], struct err *e) _must_check_;
+[[nodiscard]] int keys_fingerprint_of(const char *ca_cert, char ret[KEYS_FINGERPRINT_SIZE], struct err *e);
 bool keys_public_of(const char *cert, uint8_t ret[static LINK_KEY_SIZE]); /* false: it has no Ed25519 key */
 /* Tries a link with keys that it makes for that, in some milliseconds. -ENOTSUP: a policy of OpenSSL forbids it. */
-int keys_check_library(struct err *e) _must_check_;
+[[nodiscard]] int keys_check_library(struct err *e);
 /* Fills p with random bytes fit for keys. 0 or -EIO. */
-int keys_random(void *p, size_t n, struct err *e) _must_check_;
+[[nodiscard]] int keys_random(void *p, size_t n, struct err *e);
 
 /* ---- a member's keys, on disk: ca.crt, ca.key, node.crt, node.key ------------------------------------------- */
 
 struct keys;
 
 /* Reads dir. -ENOENT: this node is in no cluster; -EINVAL: the files are damaged. The caller frees *ret. */
-int keys_load(struct keys **ret, const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int keys_load(struct keys **ret, const char *dir, struct err *e);
 /* The same for a process that must not hold a private key: it reads only the certificates. */
-int keys_load_public(struct keys **ret, const char *dir, struct link_signer signer, struct err *e) _must_check_;
+[[nodiscard]] int keys_load_public(struct keys **ret, const char *dir, struct link_signer signer, struct err *e);
 /* Before keys_load(): completes a keys_renew() that was cut short. */
 void keys_recover(const char *dir);
 /* Writes private keys anew that another user could read, so that they are the caller's alone. */
-int keys_make_private(const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int keys_make_private(const char *dir, struct err *e);
 /* Replaces the node's pair. After a crash, keys_recover() leaves the old or the new one. */
-int keys_renew(const char *dir, const struct keys_pair *node, struct err *e) _must_check_;
+[[nodiscard]] int keys_renew(const char *dir, const struct keys_pair *node, struct err *e);
 /* Makes a new cluster with this node in it, in dir. -EEXIST: there is one. */
-int keys_init(const char *dir, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int keys_init(const char *dir, const char *name, struct err *e);
 /* Makes this node a member of the cluster whose pair was received, in dir. -EEXIST: it is in one; -EINVAL: no such
  * pair. */
-int keys_join(const char *dir, const struct keys_pair *ca, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int keys_join(const char *dir, const struct keys_pair *ca, const char *name, struct err *e);
 /* Removes the four files; those that are not there are no error. */
-int keys_forget(const char *dir, struct err *e) _must_check_;
+[[nodiscard]] int keys_forget(const char *dir, struct err *e);
 void keys_free(struct keys *k); /* nullptr is legal */
 
 const char *keys_fingerprint(const struct keys *k); /* of the cluster, as keys_fingerprint_of() */
@@ -70,7 +70,7 @@ const struct keys_pair *keys_cluster(const struct keys *k); /* after keys_load_p
 #define KEYS_SIGNATURE_SIZE LINK_SIGNATURE_SIZE
 #define KEYS_MEMBER_STATEMENT "godwit member 1" /* with its NUL, begins what a node signs about a member */
 const uint8_t *keys_public(const struct keys *k);
-int keys_sign(const struct keys *k, const void *p, size_t n, uint8_t ret[static KEYS_SIGNATURE_SIZE]) _must_check_;
+[[nodiscard]] int keys_sign(const struct keys *k, const void *p, size_t n, uint8_t ret[static KEYS_SIGNATURE_SIZE]);
 bool keys_verify(const uint8_t public[static KEYS_PUBLIC_SIZE], const void *p, size_t n,
 		 const uint8_t signature[static KEYS_SIGNATURE_SIZE]);
 const struct link_identity *keys_identity(const struct keys *k); /* for link_new_cert(); lives as long as k */

@@ -33,19 +33,19 @@ struct link;
 struct link_identity; /* a node's certificate and key and the cluster's certificate; serves any number of links */
 
 /* From files in PEM. -errno of the files, -EINVAL when they are no keys or do not belong together. */
-int link_identity_load(struct link_identity **ret, const char *ca_path, const char *cert_path, const char *key_path,
-		       struct err *e) _must_check_;
+[[nodiscard]] int link_identity_load(struct link_identity **ret, const char *ca_path, const char *cert_path,
+				     const char *key_path, struct err *e);
 /* The same from terminated texts. */
-int link_identity_new(struct link_identity **ret, const char *ca_pem, const char *cert_pem, const char *key_pem,
-		      struct err *e) _must_check_;
+[[nodiscard]] int link_identity_new(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
+				    const char *key_pem, struct err *e);
 /* Signs n bytes with a private key that another process holds. 0 or -errno. */
 #define LINK_SIGNATURE_SIZE 64
 struct link_signer {
 	int (*sign)(void *arg, const void *p, size_t n, uint8_t ret[static LINK_SIGNATURE_SIZE]);
 	void *arg;
 };
-int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
-			      struct link_signer signer, struct err *e) _must_check_;
+[[nodiscard]] int link_identity_new_outside(struct link_identity **ret, const char *ca_pem, const char *cert_pem,
+					    struct link_signer signer, struct err *e);
 const char *link_identity_name(const struct link_identity *id); /* of the node, as its certificate says it */
 void link_identity_free(struct link_identity *id); /* nullptr is legal; links made with it go on */
 
@@ -56,14 +56,14 @@ void link_identity_free(struct link_identity *id); /* nullptr is legal; links ma
  * TLS 1.3 external pre-shared key with ephemeral Diffie-Hellman (RFC 8446 2.2, psk_dhe_ke); nothing else is accepted.
  * cert: both ends show a certificate that the cluster's key has signed; names of hosts play no part.
  */
-int link_new_psk(struct link **ret, int fd, bool server, const char *identity, const uint8_t *psk, size_t psk_len,
-		 struct err *e) _must_check_;
-int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e) _must_check_;
+[[nodiscard]] int link_new_psk(struct link **ret, int fd, bool server, const char *identity, const uint8_t *psk,
+			       size_t psk_len, struct err *e);
+[[nodiscard]] int link_new_cert(struct link **ret, int fd, bool server, const struct link_identity *id, struct err *e);
 
 struct disk_file;
 /* A link into a file, which it takes over on success. It records what is sent. From link_replay() on it drops that, and
  * what it has recorded is received, from the beginning. It never waits, and nothing is ever pending. */
-int link_new_file(struct link **ret, struct disk_file *file) _must_check_;
+[[nodiscard]] int link_new_file(struct link **ret, struct disk_file *file);
 bool link_file_fits(const struct link *l); /* disk_file_fits() */
 bool link_file_is_intact(const struct link *l); /* Reads and authenticates the whole file. */
 void link_replay(struct link *l);
@@ -105,7 +105,7 @@ struct link_way {
 	void (*anew)(void *arg);
 	void *arg;
 };
-int link_last(struct link *l, const struct link_way *way, struct err *e) _must_check_;
+[[nodiscard]] int link_last(struct link *l, const struct link_way *way, struct err *e);
 /* For an end that may not ask its godwitd, and so never connects: that has passed on a connection for this link. The fd
  * is taken over, and may be -1. link_look() goes on with it. */
 void link_take_connection(struct link *l, int fd);
@@ -132,8 +132,8 @@ static inline void link_freep(struct link **l)
 
 /* One step of the handshake: 0 done, -EAGAIN (wait for link_events()), or an error. With certificates the client is
  * done before the server has judged it: a refusal then comes from its first link_recv(). */
-int link_handshake(struct link *l, struct err *e) _must_check_;
-int link_handshake_wait(struct link *l, uint64_t deadline_ns, struct err *e) _must_check_; /* or -ETIMEDOUT */
+[[nodiscard]] int link_handshake(struct link *l, struct err *e);
+[[nodiscard]] int link_handshake_wait(struct link *l, uint64_t deadline_ns, struct err *e); /* or -ETIMEDOUT */
 const char *link_peer_name(const struct link *l); /* of its certificate; "" before the handshake and with a psk */
 const uint8_t *link_peer_key(const struct link *l); /* likewise: its public key, LINK_KEY_SIZE bytes; else zeros */
 
@@ -145,11 +145,11 @@ uint32_t link_events(const struct link *l);
 struct buf *link_out(struct link *l);
 /* Sends what waits: 0 all is sent, -EAGAIN the rest waits for EPOLLOUT, or an error. To a peer that has gone everything
  * is "sent": link_recv() gives what came from it, and then the error. */
-int link_flush(struct link *l, struct err *e) _must_check_;
+[[nodiscard]] int link_flush(struct link *l, struct err *e);
 /* The same with waiting: 0, -ETIMEDOUT (the rest still waits), or an error. Up to LINK_OUT_MAX bytes that
  * come meanwhile are kept for link_recv(), so two ends may wait here at once; ask link_pending() afterwards. The frame
  * that link_recv() gave last stays valid. */
-int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e) _must_check_;
+[[nodiscard]] int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e);
 bool link_is_backed_up(const struct link *l); /* something has yet to leave this machine */
 /* Sends what waits, and discards what comes, until the other end closes the connection. Whoever closes it first has
  * its kernel answer the next packet with a reset, and drop what it has yet to send. The link is of no use afterwards.
@@ -161,10 +161,10 @@ void link_linger(struct link *l, uint64_t deadline_ns);
  * no whole frame is there yet, or an error. Call until 0 before waiting on the fd: what has left the socket raises no
  * event there any more.
  */
-int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struct err *e) _must_check_;
+[[nodiscard]] int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struct err *e);
 /* The same with waiting: 1, -ETIMEDOUT, or an error; never 0. */
-int link_recv_wait(struct link *l, uint64_t deadline_ns, struct wire_header *h, const uint8_t **body,
-		   struct err *e) _must_check_;
+[[nodiscard]] int link_recv_wait(struct link *l, uint64_t deadline_ns, struct wire_header *h, const uint8_t **body,
+				 struct err *e);
 /* Was something taken off the socket that link_recv() has not given out yet? Then do not sleep on the fd. */
 bool link_pending(const struct link *l);
 

@@ -26,7 +26,7 @@ struct token_text {
 };
 
 int64_t token_now(void); /* seconds since 1970, as tokens expire */
-int token_encode(const struct token_text *t, char *buf, size_t cap) _must_check_; /* 0 or -ENOBUFS */
-int token_decode(const char *text, struct token_text *ret, struct err *e) _must_check_; /* 0 or -EINVAL */
+[[nodiscard]] int token_encode(const struct token_text *t, char *buf, size_t cap); /* 0 or -ENOBUFS */
+[[nodiscard]] int token_decode(const char *text, struct token_text *ret, struct err *e); /* 0 or -EINVAL */
 
 #endif

@@ -68,7 +68,7 @@ void policy_params_init(struct policy_params *ret); /* the defaults */
 const struct policy_param_info *policy_param_at(size_t i);
 /* Sets one by name from decimal digits. -ENOENT: no such name; -EINVAL: not a number; -ERANGE: outside its
  * bounds. Nothing is changed on an error. */
-int policy_param_set(struct policy_params *p, const char *name, const char *value) _must_check_;
+[[nodiscard]] int policy_param_set(struct policy_params *p, const char *name, const char *value);
 
 /* ---- nodes and processes --------------------------------------------------------------------------------- */
 
@@ -396,14 +396,14 @@ struct policy;
 
 /* Makes a policy for the node that config describes. Takes all the memory it will ever use. -EINVAL for a
  * config outside the bounds, -ENOMEM. */
-int policy_new(const struct policy_limits *limits, const struct policy_config *config, uint64_t now_ns,
-	       struct policy **ret) _must_check_;
+[[nodiscard]] int policy_new(const struct policy_limits *limits, const struct policy_config *config, uint64_t now_ns,
+			     struct policy **ret);
 void policy_free(struct policy *p); /* nullptr is legal */
 
 /* Takes one event, fills *ret (whatever was there) with what should be done. 0; -EINVAL: malformed event;
  * -ENOENT: unknown process, node or guest; -ENOBUFS: a table is full. After an error the state is as before and
  * ret empty. An ENTRY that is no news is no error. */
-int policy_step(struct policy *p, const struct policy_event *ev, struct policy_actions *ret) _must_check_;
+[[nodiscard]] int policy_step(struct policy *p, const struct policy_event *ev, struct policy_actions *ret);
 
 /* When a TICK is next of use (gossip); the daemon may send more. */
 uint64_t policy_deadline(const struct policy *p);
@@ -485,7 +485,7 @@ int policy_why(const struct policy *p, const struct policy_id *id, struct policy
 
 /* The first of them, as the one thing to say; POLICY_WHY_NO_GAIN stands for all nodes when none is better. -ENOENT.
  * Costs a look at each node at most. */
-int policy_why_first(const struct policy *p, const struct policy_id *id, struct policy_reason *ret) _must_check_;
+[[nodiscard]] int policy_why_first(const struct policy *p, const struct policy_id *id, struct policy_reason *ret);
 
 /* How many programs a load of that node is: the reverse of policy_load(), in milli. */
 uint64_t policy_programs(uint64_t load_milli, uint32_t cpus_milli, uint32_t speed);

@@ -37,11 +37,11 @@ struct policy_record {
 uint64_t policy_record_window(const struct policy_node *const *window, unsigned n);
 void policy_record_head(uint8_t ret[POLICY_RECORD_HEAD]);
 /* Returns the version. -EBADMSG: no recording; -EPROTONOSUPPORT: of another version. */
-int policy_record_check_head(const uint8_t *bytes, size_t n) _must_check_;
+[[nodiscard]] int policy_record_check_head(const uint8_t *bytes, size_t n);
 /* Writes the record, which is not changed; bytes used. 0: no room, or it is no good record. */
 size_t policy_record_put(struct policy_record *r, uint8_t *bytes, size_t cap);
 /* Reads one; *ret_used tells how many bytes it had. -EAGAIN: it is cut off; -EBADMSG. */
-int policy_record_get(const uint8_t *bytes, size_t n, int version, struct policy_record *ret,
-		      size_t *ret_used) _must_check_;
+[[nodiscard]] int policy_record_get(const uint8_t *bytes, size_t n, int version, struct policy_record *ret,
+				    size_t *ret_used);
 
 #endif

@@ -14,8 +14,8 @@
 void own_filter_warm(enum own_program program); /* compiles it, so that those who are forked need not */
 /* Sets no_new_privs and the filter, for all threads. -errno with e. Where the system has no seccomp(2) at all, as under
  * valgrind, it returns 1 with a sentence for the log. */
-int own_filter_enter(enum own_program program, struct err *e) _must_check_;
-int own_filter_drop_and_enter(enum own_program program, struct err *e) _must_check_; /* rights_keep(), then the same */
+[[nodiscard]] int own_filter_enter(enum own_program program, struct err *e);
+[[nodiscard]] int own_filter_drop_and_enter(enum own_program program, struct err *e); /* rights_keep(), then the same */
 bool own_filter_is_on(void);
 bool own_filter_found_no_new_privs(void); /* did this process have that from whoever started it? */
 

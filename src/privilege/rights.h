@@ -10,6 +10,6 @@
 
 bool rights_have(unsigned capability);
 /* Of that program's capabilities the calling thread keeps those that it has, and it drops all others. 0 or -EPERM. */
-int rights_keep(enum own_program program) _must_check_;
+[[nodiscard]] int rights_keep(enum own_program program);
 
 #endif

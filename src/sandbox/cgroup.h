@@ -29,26 +29,26 @@ bool cgroup_has(const struct cgroups *cg, enum cgroup_kind kind);
 void cgroup_missing(const struct cgroups *cg, char *buf, size_t cap);
 
 /* Makes the groups of one node, and that of the sandbox above. */
-int cgroup_make(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e) _must_check_;
+[[nodiscard]] int cgroup_make(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e);
 /* Moves the calling process into them. */
-int cgroup_enter(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e) _must_check_;
+[[nodiscard]] int cgroup_enter(const struct cgroups *cg, const char *sandbox, const char *node, struct err *e);
 /* list: processors that the node may use, nullptr for all; cpus: quota in processors, 0 for none. */
-int cgroup_set_cpus(const struct cgroups *cg, const char *sandbox, const char *node, const char *list, double cpus,
-		    struct err *e) _must_check_;
-int cgroup_set_memory(const struct cgroups *cg, const char *sandbox, const char *node, uint64_t bytes,
-		      struct err *e) _must_check_;
+[[nodiscard]] int cgroup_set_cpus(const struct cgroups *cg, const char *sandbox, const char *node, const char *list,
+				  double cpus, struct err *e);
+[[nodiscard]] int cgroup_set_memory(const struct cgroups *cg, const char *sandbox, const char *node, uint64_t bytes,
+				    struct err *e);
 /* The limits in force: processors (0: no quota) and bytes (0: none). */
 double cgroup_get_cpus(const struct cgroups *cg, const char *sandbox, const char *node);
 uint64_t cgroup_get_memory(const struct cgroups *cg, const char *sandbox, const char *node);
 /* Freezes or thaws a node, waits up to 5 s until it is so. */
-int cgroup_freeze(const struct cgroups *cg, const char *sandbox, const char *node, bool frozen,
-		  struct err *e) _must_check_;
+[[nodiscard]] int cgroup_freeze(const struct cgroups *cg, const char *sandbox, const char *node, bool frozen,
+				struct err *e);
 /* Thaws the whole sandbox, as a frozen process of version 1 cannot die; best effort. */
 void cgroup_thaw_all(const struct cgroups *cg, const char *sandbox);
 bool cgroup_is_frozen(const struct cgroups *cg, const char *sandbox, const char *node);
 /* Asks the kernel to kill the whole sandbox (version 2 only); best effort. */
 void cgroup_kill(const struct cgroups *cg, const char *sandbox);
 /* Removes all groups of the sandbox, also those made by its processes. Names the first that is left. */
-int cgroup_remove(const struct cgroups *cg, const char *sandbox, uint64_t deadline, struct err *e) _must_check_;
+[[nodiscard]] int cgroup_remove(const struct cgroups *cg, const char *sandbox, uint64_t deadline, struct err *e);
 
 #endif

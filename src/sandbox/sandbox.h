@@ -69,58 +69,58 @@ struct sandbox {
 };
 
 /* The name from --name, $GODWIT_SANDBOX or "default"; opens nothing. -EINVAL for a name that is not 1-12 of a-z0-9. */
-int sandbox_named(struct sandbox *s, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_named(struct sandbox *s, const char *name, struct err *e);
 /* Reads the record of `up` and looks which nodes live. -ENOENT: no such sandbox; -EUCLEAN: the record is damaged. */
-int sandbox_load(struct sandbox *s, struct err *e) _must_check_;
-int sandbox_save(const struct sandbox *s, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_load(struct sandbox *s, struct err *e);
+[[nodiscard]] int sandbox_save(const struct sandbox *s, struct err *e);
 /* Both of the above, for a verb that works on a running sandbox; says no to who is not root. */
-int sandbox_open(struct sandbox *s, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_open(struct sandbox *s, const char *name, struct err *e);
 /* Takes the sandbox's lock for `up`, `down` and `start`, making its directory if make is set; waits up to 20 s. */
-int sandbox_lock(struct sandbox *s, bool make, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_lock(struct sandbox *s, bool make, struct err *e);
 void sandbox_release(struct sandbox *s);
-int sandbox_set_nodes(struct sandbox *s, unsigned n, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_set_nodes(struct sandbox *s, unsigned n, struct err *e);
 struct sandbox_node *sandbox_find(struct sandbox *s, const char *node, struct err *e);
-int sandbox_need_root(struct err *e) _must_check_;
+[[nodiscard]] int sandbox_need_root(struct err *e);
 
 /* The control socket of a node of the sandbox named by the environment, seen from outside. */
-int sandbox_socket(const char *node, char *buf, size_t cap, struct err *e) _must_check_;
-int sandbox_node_socket(const struct sandbox_node *node, char *buf, size_t cap, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_socket(const char *node, char *buf, size_t cap, struct err *e);
+[[nodiscard]] int sandbox_node_socket(const struct sandbox_node *node, char *buf, size_t cap, struct err *e);
 
 void sandbox_netns_path(const struct sandbox *s, const char *node, char *buf, size_t cap); /* node or "wire" */
 void sandbox_node_path(const struct sandbox *s, const struct sandbox_node *node, const char *file, char *buf,
 		       size_t cap);
 
 /* Starts the node's init (not its cluster membership); sets init and ready_fd. */
-int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_node_start(const struct sandbox *s, struct sandbox_node *node, struct err *e);
 /* Waits until all nodes that have a ready_fd say that their daemon answers. -EINTR: *interrupted is set. */
-int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, const volatile sig_atomic_t *interrupted,
-		       struct err *e) _must_check_;
+[[nodiscard]] int sandbox_wait_ready(struct sandbox *s, uint64_t deadline, const volatile sig_atomic_t *interrupted,
+				     struct err *e);
 
 /* Gives this process the oom_score_adj of an ordinary process of the node whose init that is (0: this process is its
  * fork). That is 0. But where the kernel has refused to protect init, it is higher, so that the daemons can go below it
  * without a privilege, and a node that is out of memory loses the same processes as a real one. 0 or -errno. */
-int sandbox_take_score(pid_t init) _must_check_;
+[[nodiscard]] int sandbox_take_score(pid_t init);
 
 /* Network: net.c */
-int net_make(const struct sandbox *s, struct err *e) _must_check_;
+[[nodiscard]] int net_make(const struct sandbox *s, struct err *e);
 int net_remove(const struct sandbox *s, struct err *e);
-int net_cable(const struct sandbox *s, const struct sandbox_node *node, bool up, struct err *e) _must_check_;
-int net_loss(const struct sandbox *s, const struct sandbox_node *node, double percent, struct err *e) _must_check_;
+[[nodiscard]] int net_cable(const struct sandbox *s, const struct sandbox_node *node, bool up, struct err *e);
+[[nodiscard]] int net_loss(const struct sandbox *s, const struct sandbox_node *node, double percent, struct err *e);
 bool net_is_cut(const struct sandbox *s, const struct sandbox_node *node);
 
 /* Ends and removes everything of the sandbox but its directory; needs only its name and the lock. */
-int sandbox_sweep(struct sandbox *s, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_sweep(struct sandbox *s, struct err *e);
 /* The same with the directory, and the lock with it. Says in e what is left. */
-int sandbox_destroy(struct sandbox *s, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_destroy(struct sandbox *s, struct err *e);
 /* Kills all processes of the sandbox, or of one node, and waits until they are gone or the deadline is over. */
-int sandbox_kill_processes(const struct sandbox *s, const char *node, uint64_t deadline, struct err *e) _must_check_;
+[[nodiscard]] int sandbox_kill_processes(const struct sandbox *s, const char *node, uint64_t deadline, struct err *e);
 /* Finds a program in the list of directories. 0 or -ENOENT. */
-int sandbox_program(const char *programs, const char *name, char *buf, size_t cap) _must_check_;
+[[nodiscard]] int sandbox_program(const char *programs, const char *name, char *buf, size_t cap);
 /* Processes of the sandbox or, with a node, of that node, by their control groups and network; into pids, at most cap;
  * returns how many there are. */
 size_t sandbox_processes(const struct sandbox *s, const char *node, pid_t *pids, size_t cap);
 
 /* Runs a program with input on its stdin; netns: path or nullptr. Its first line of complaint becomes the sentence. */
-int tool_run(char *const argv[], const char *input, const char *netns, unsigned seconds, struct err *e) _must_check_;
+[[nodiscard]] int tool_run(char *const argv[], const char *input, const char *netns, unsigned seconds, struct err *e);
 
 #endif

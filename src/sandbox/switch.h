@@ -6,6 +6,6 @@
 #include "sandbox.h"
 
 /* Starts it as a process of the wire's network, which ends with the sandbox. The cables must be there. 0 or -errno. */
-int switch_start(const struct sandbox *s, struct err *e) _must_check_;
+[[nodiscard]] int switch_start(const struct sandbox *s, struct err *e);
 
 #endif

@@ -65,7 +65,7 @@ struct queue {
 	uint64_t number;
 };
 
-int queue_put(struct queue *q, struct event e) _must_check_; /* -ENOMEM */
+[[nodiscard]] int queue_put(struct queue *q, struct event e); /* -ENOMEM */
 bool queue_take(struct queue *q, struct event *ret);
 void queue_release(struct queue *q);
 

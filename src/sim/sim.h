@@ -75,10 +75,10 @@ struct sim_scenario {
 };
 
 /* Understands a scenario. name is for messages: "NAME:LINE: what is wrong". The result is checked as a whole, too. */
-int sim_scenario_parse(const char *name, const char *text, struct sim_scenario *ret, struct err *e) _must_check_;
-int sim_scenario_read(const char *path, struct sim_scenario *ret, struct err *e) _must_check_;
+[[nodiscard]] int sim_scenario_parse(const char *name, const char *text, struct sim_scenario *ret, struct err *e);
+[[nodiscard]] int sim_scenario_read(const char *path, struct sim_scenario *ret, struct err *e);
 /* Changes keys: "SECTION.KEY=VALUE[,SECTION.KEY=VALUE...]"; not of sections that may stand several times. */
-int sim_scenario_set(struct sim_scenario *s, const char *settings, struct err *e) _must_check_;
+[[nodiscard]] int sim_scenario_set(struct sim_scenario *s, const char *settings, struct err *e);
 
 /* ---- strategies -------------------------------------------------------------------------------------------- */
 
@@ -124,8 +124,8 @@ const struct sim_metric *sim_metric_at(unsigned i); /* nullptr behind the last *
 double sim_metric_of(const struct sim_result *r, const struct sim_metric *m); /* NAN: does not apply */
 
 /* Runs it once. -ENOMEM; -EINVAL when the scenario, with its numbers drawn, makes no sense. */
-int sim_run(const struct sim_scenario *s, const struct sim_strategy *how, uint64_t seed, struct sim_result *ret,
-	    struct err *e) _must_check_;
+[[nodiscard]] int sim_run(const struct sim_scenario *s, const struct sim_strategy *how, uint64_t seed,
+			  struct sim_result *ret, struct err *e);
 void sim_result_release(struct sim_result *r);
 
 /* ---- comparing and showing --------------------------------------------------------------------------------- */
@@ -152,8 +152,8 @@ struct sim_comparison {
 	double bound;
 };
 
-int sim_compare(const struct sim_scenario *s, unsigned scenarios, uint64_t seed, FILE *progress,
-		struct sim_comparison *ret, struct err *e) _must_check_;
+[[nodiscard]] int sim_compare(const struct sim_scenario *s, unsigned scenarios, uint64_t seed, FILE *progress,
+			      struct sim_comparison *ret, struct err *e);
 void sim_print_comparison(FILE *f, const struct sim_comparison *c, uint64_t seed);
 void sim_print_comparison_json(FILE *f, const struct sim_comparison *c, uint64_t seed);
 
@@ -167,9 +167,9 @@ struct sim_replay {
 
 /* Feeds a recording (godwitd --record) to a fresh policy. -EILSEQ: it answers otherwise, e says where first;
  * -EBADMSG, -EPROTONOSUPPORT: no good recording. */
-int sim_replay(const uint8_t *bytes, size_t n, struct sim_replay *ret, struct err *e) _must_check_;
-int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e) _must_check_;
+[[nodiscard]] int sim_replay(const uint8_t *bytes, size_t n, struct sim_replay *ret, struct err *e);
+[[nodiscard]] int sim_replay_file(const char *path, struct sim_replay *ret, struct err *e);
 /* Writes the same events with what is answered now: for a policy that was changed on purpose. */
-int sim_rewrite_file(const char *path, const char *to, struct err *e) _must_check_;
+[[nodiscard]] int sim_rewrite_file(const char *path, const char *to, struct err *e);
 
 #endif

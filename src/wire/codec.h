@@ -204,6 +204,6 @@ static inline uint8_t *put_list(uint8_t *p, const struct wire_list *l)
 }
 
 /* Appends the header and room for the body of the size that was summed up. 0 and where the body goes, or -errno. */
-int codec_frame(struct buf *out, enum wire_type type, const struct sizer *s, uint8_t **ret) _must_check_;
+[[nodiscard]] int codec_frame(struct buf *out, enum wire_type type, const struct sizer *s, uint8_t **ret);
 
 #endif

@@ -40,11 +40,11 @@ struct direct_id {
 
 enum direct_kind direct_kind_of(uint64_t type); /* of files that have a name there */
 bool direct_may_write(uint64_t type); /* else only files that are open for reading are direct there */
-int direct_boot(char ret[DIRECT_BOOT + 1]) _must_check_;
+[[nodiscard]] int direct_boot(char ret[DIRECT_BOOT + 1]);
 /* Of a regular file on a mount of process `pid`, as its server knows it now. -errno */
-int direct_id_read(struct direct_id *ret, int fd, pid_t pid) _must_check_;
+[[nodiscard]] int direct_id_read(struct direct_id *ret, int fd, pid_t pid);
 bool direct_id_same(const struct direct_id *a, const struct direct_id *b);
 bool direct_has_room(int fd, uint64_t bytes); /* besides DIRECT_ROOM */
-int direct_put(int fd, const void *p, size_t n, uint64_t at) _must_check_; /* all of it, or -errno */
+[[nodiscard]] int direct_put(int fd, const void *p, size_t n, uint64_t at); /* all of it, or -errno */
 
 #endif

@@ -159,11 +159,11 @@ def struct_of(g):
 
 
 def functions_of(g, end):
-    text = (f"int wire_{g.name}_encode(const struct wire_{g.name} *m, struct buf *out) _must_check_{end}\n"
-            f"int wire_{g.name}_decode(struct wire_{g.name} *ret, const uint8_t *body, size_t n) _must_check_{end}\n")
+    text = (f"[[nodiscard]] int wire_{g.name}_encode(const struct wire_{g.name} *m, struct buf *out){end}\n"
+            f"[[nodiscard]] int wire_{g.name}_decode(struct wire_{g.name} *ret, const uint8_t *body, size_t n){end}\n")
     if g.reservable():
-        text += (f"int wire_{g.name}_encode_reserve(const struct wire_{g.name} *m, size_t n, struct buf *out,\n"
-                 f"\t\t\t\tuint8_t **ret) _must_check_{end}\n")
+        text += (f"[[nodiscard]] int wire_{g.name}_encode_reserve(const struct wire_{g.name} *m, size_t n, struct buf *out,\n"
+                 f"\t\t\t\tuint8_t **ret){end}\n")
     return text
 
 
@@ -181,8 +181,8 @@ def header(structs, messages):
     text += "/* Any message. */\nstruct wire_msg {\n\tunsigned type; /* enum wire_type */\n\tunion {\n"
     text += "".join(f"\t\tstruct wire_{m.name} {m.name};\n" for m in messages) + "\t};\n};\n"
     text += ("/* As the functions of the message of that type; -EPROTO (decode) and -EINVAL (encode) for an unknown type. */\n"
-             "int wire_msg_encode(const struct wire_msg *m, struct buf *out) _must_check_;\n"
-             "int wire_msg_decode(struct wire_msg *ret, unsigned type, const uint8_t *body, size_t n) _must_check_;\n")
+             "[[nodiscard]] int wire_msg_encode(const struct wire_msg *m, struct buf *out);\n"
+             "[[nodiscard]] int wire_msg_decode(struct wire_msg *ret, unsigned type, const uint8_t *body, size_t n);\n")
     return text + "\n#endif\n"
 
 

@@ -90,10 +90,10 @@ void loan_set_data(struct loan_tags *t, enum loan_tag tag, const void *data, siz
 void loan_tags_read(struct loan_tags *ret, struct wire_list attributes);
 
 /* Each appends its message. -ENOMEM */
-int loan_put_grant(struct buf *out, uint64_t seq, const struct loan *l, const struct loan_tags *t) _must_check_;
-int loan_put_return(struct buf *out, uint32_t id, enum loan_how how,
-		    const struct loan_tags *t) _must_check_; /* or nullptr */
+[[nodiscard]] int loan_put_grant(struct buf *out, uint64_t seq, const struct loan *l, const struct loan_tags *t);
+[[nodiscard]] int loan_put_return(struct buf *out, uint32_t id, enum loan_how how,
+				  const struct loan_tags *t); /* or nullptr */
 /* The kind may be one that loans.def lacks. -EPROTO */
-int loan_grant_read(struct loan_grant *ret, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int loan_grant_read(struct loan_grant *ret, const uint8_t *body, size_t n);
 
 #endif

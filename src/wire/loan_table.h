@@ -71,7 +71,7 @@ static inline struct loan loan_of(enum loan_kind kind, uint32_t id, int fd) /* f
 bool loan_has_fd(const struct loan *l, int fd);
 bool loan_ends_at(enum loan_kind kind, unsigned events);
 /* -EEXIST: its id or one of its descriptors has a loan; -ENOMEM. */
-int loan_add(struct loan_table *t, struct loan *l) _must_check_;
+[[nodiscard]] int loan_add(struct loan_table *t, struct loan *l);
 void loan_remove(struct loan_table *t, const struct loan *l);
 void loan_table_release(struct loan_table *t);
 /* nullptr: there is none of these kinds. */

@@ -23,7 +23,7 @@ struct ticket {
 #define TICKET_IOCTL _IOR(0xd7, 0x71, struct ticket)
 
 /* The executor's socket, or -errno. Each datagram is a ticket and a socket to send the descriptor to. */
-int ticket_listen(uint64_t name) _must_check_;
-int ticket_redeem(const struct ticket *t, uint64_t deadline_ns) _must_check_; /* the file, or -errno */
+[[nodiscard]] int ticket_listen(uint64_t name);
+[[nodiscard]] int ticket_redeem(const struct ticket *t, uint64_t deadline_ns); /* the file, or -errno */
 
 #endif

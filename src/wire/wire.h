@@ -174,13 +174,13 @@ struct wire_header {
 };
 
 /* 0, or -EPROTO: unknown type, more than the type's maximum, or reserved bits set. */
-int wire_header_decode(const uint8_t buf[WIRE_HEADER_SIZE], struct wire_header *ret) _must_check_;
+[[nodiscard]] int wire_header_decode(const uint8_t buf[WIRE_HEADER_SIZE], struct wire_header *ret);
 
 /* One whole frame of n bytes, as a datagram brings it. 0 or -EPROTO. */
-int wire_frame_decode(struct wire_msg *ret, const uint8_t *p, size_t n) _must_check_;
+[[nodiscard]] int wire_frame_decode(struct wire_msg *ret, const uint8_t *p, size_t n);
 
 /* Appends a frame as it came. -ENOMEM */
-int wire_pass_on(const struct wire_header *h, const uint8_t *body, struct buf *out) _must_check_;
+[[nodiscard]] int wire_pass_on(const struct wire_header *h, const uint8_t *body, struct buf *out);
 
 const char *wire_type_name(unsigned type); /* "CALL"; "?" when unknown. Never nullptr. */
 unsigned wire_type_from(unsigned type); /* bits of enum wire_from; 0 when unknown */
@@ -199,6 +199,6 @@ enum wire_kind { WIRE_KIND_PEER = 'P', WIRE_KIND_LINK = 'L', WIRE_KIND_JOIN = 'J
 
 void wire_preamble_encode(const struct wire_preamble *p, uint8_t buf[WIRE_PREAMBLE_SIZE]);
 /* 0; -EPROTO: not Godwit, or an unknown kind; -EPROTONOSUPPORT: another version, ret->version tells which. */
-int wire_preamble_decode(const uint8_t buf[WIRE_PREAMBLE_SIZE], struct wire_preamble *ret) _must_check_;
+[[nodiscard]] int wire_preamble_decode(const uint8_t buf[WIRE_PREAMBLE_SIZE], struct wire_preamble *ret);
 
 #endif

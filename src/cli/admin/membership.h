@@ -12,7 +12,7 @@ json_t *membership_params(struct cli *cx, struct err *e);
 void membership_warn(const json_t *reply); /* its warnings, to stderr */
 #define TOKEN_LINE_MAX 4096
 /* Takes a token from an argument, which is wiped; for nullptr or "-", from standard input. -EINVAL with e. */
-int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err *e) _must_check_;
+[[nodiscard]] int membership_token(char *argument, char buf[static TOKEN_LINE_MAX], struct err *e);
 /* godwit node address, meet, forget and renew-key; exit codes */
 int membership_address(struct cli *cx);
 int membership_meet(struct cli *cx);

@@ -66,7 +66,7 @@ extern const struct cli_option cli_common_options[];
 
 /* Understands a command line; does nothing else. argv[0] is skipped; argv may be reordered. 0, or -EINVAL with a
  * sentence that names the nearest word for a typo; ret->verb then says how far it came (may be nullptr). */
-int cli_parse(struct cli *ret, int argc, char **argv, struct err *e) _must_check_;
+[[nodiscard]] int cli_parse(struct cli *ret, int argc, char **argv, struct err *e);
 /* Parses and runs; the whole program. Returns the exit code. */
 int cli_main(int argc, char **argv);
 
@@ -85,13 +85,13 @@ unsigned cli_distance(const char *a, const char *b);
 int cli_fail(const struct err *e);
 enum cli_exit cli_exit_of(const struct err *e);
 /* A process id from an argument: 1..2^22. 0 or -EINVAL. */
-int cli_pid(const char *word, int64_t *ret, struct err *e) _must_check_;
+[[nodiscard]] int cli_pid(const char *word, int64_t *ret, struct err *e);
 /* A size such as 512M, 2G, 4096 in bytes (factors of 1024). 0 or -EINVAL. */
-int cli_size(const char *word, uint64_t *ret, struct err *e) _must_check_;
+[[nodiscard]] int cli_size(const char *word, uint64_t *ret, struct err *e);
 /* A time such as 90s, 15m, 12h or 30d in seconds. 0 or -EINVAL. */
-int cli_seconds(const char *word, uint64_t *ret, struct err *e) _must_check_;
+[[nodiscard]] int cli_seconds(const char *word, uint64_t *ret, struct err *e);
 /* A number in [min, max]. 0 or -EINVAL; what names it in the sentence. */
-int cli_number(const char *word, const char *what, double min, double max, double *ret, struct err *e) _must_check_;
+[[nodiscard]] int cli_number(const char *word, const char *what, double min, double max, double *ret, struct err *e);
 
 /* Replaces this process by the command. Returns only on failure: says why and returns 126 or 127. */
 int cli_exec(char **argv);

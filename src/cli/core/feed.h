@@ -19,10 +19,10 @@ struct feed {
 #define FEED_INIT {.c = CLIENT_INIT}
 
 /* Takes over params. follow: without it, there is one answer. Release with feed_close(), also after an error. */
-int feed_open(struct feed *f, const char *at, json_t *params, bool follow, struct err *e) _must_check_;
+[[nodiscard]] int feed_open(struct feed *f, const char *at, json_t *params, bool follow, struct err *e);
 void feed_close(struct feed *f);
 /* As client_receive(), but *ret is an array of events. If the daemon has gone, it says so on stderr, and waits for a
  * new one beyond the deadline. */
-int feed_next(struct feed *f, uint64_t deadline, json_t **ret, bool *ret_more, struct err *e) _must_check_;
+[[nodiscard]] int feed_next(struct feed *f, uint64_t deadline, json_t **ret, bool *ret_more, struct err *e);
 
 #endif

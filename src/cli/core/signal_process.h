@@ -11,6 +11,6 @@ extern const char *const signal_names[SIGNAL_NAMES]; /* what is offered: TERM fi
 
 /* process: with `pid` and `start`, on this node: so at must be nullptr. It reaches no other process that has got the
  * number. -errno with a sentence. */
-int signal_process(const char *at, const json_t *process, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int signal_process(const char *at, const json_t *process, const char *name, struct err *e);
 
 #endif

@@ -16,14 +16,14 @@
 
 /* broker.c */
 /* A connection to the user's broker for the daemon at this control socket, which is started when there is none. */
-int exec_broker(const char *control, struct err *e) _must_check_;
-int exec_own_broker(const char *control, struct err *e) _must_check_; /* the same, for this command alone */
+[[nodiscard]] int exec_broker(const char *control, struct err *e);
+[[nodiscard]] int exec_own_broker(const char *control, struct err *e); /* the same, for this command alone */
 
 /* local.c */
 /* Returns the start of the script that the command runs, in a static buffer; "" if it runs none. */
 const char *exec_read_script(char *const argv[]);
 /* Returns 0, or -EXDEV with e if the command names something that only this node can give it. */
-int exec_check_words(char *const argv[], const char *script, struct err *e) _must_check_;
+[[nodiscard]] int exec_check_words(char *const argv[], const char *script, struct err *e);
 
 #define EXEC_TAIL 16384
 
@@ -80,7 +80,7 @@ enum exec_result {
 
 /* exec.c */
 /* May commands be executed on this node? -EPERM with e: it is a gatekeeper. Without a daemon it is none. */
-int exec_may_here(const char *at, struct err *e) _must_check_;
+[[nodiscard]] int exec_may_here(const char *at, struct err *e);
 /* Describes the command and carries it through; never EXEC_RETRY. */
 enum exec_result exec_attempt(struct exec_session *s, struct err *e);
 

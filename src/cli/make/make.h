@@ -50,7 +50,7 @@ struct make_nodes {
 
 /* nodes.c: pure but for memory and luck; times are CLOCK_MONOTONIC ns. */
 /* Before any daemon has answered there is this node alone, with so many CPUs. -ENOMEM */
-int make_nodes_init(struct make_nodes *all, double cpus) _must_check_;
+[[nodiscard]] int make_nodes_init(struct make_nodes *all, double cpus);
 void make_nodes_release(struct make_nodes *all);
 /* The daemon's answer to Nodes. */
 void make_nodes_update(struct make_nodes *all, const json_t *reply, uint64_t now);
@@ -150,7 +150,7 @@ void make_forget_recipes(struct build *b);
 /* Settles how many commands the tool may run. The caller frees the list, but not its words. nullptr: out of memory. */
 char **make_tool_argv(struct build *b, const char *tool);
 /* Sets what makes the tool load the library, and the library find the socket `name`. */
-int make_tool_environment(const char *library, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int make_tool_environment(const char *library, const char *name, struct err *e);
 
 /* progress.c */
 void make_show_progress(struct build *b); /* in a moment: a short build says nothing */
@@ -159,6 +159,7 @@ void make_say(struct build *b, const char *node, const char *text, const char *t
 
 /* report.c */
 void make_summary(const struct make_history *h, const struct make_nodes *all, double cpu_here, FILE *f);
-int make_report(const struct make_history *h, const struct make_nodes *all, const char *path) _must_check_; /* -errno */
+[[nodiscard]] int make_report(const struct make_history *h, const struct make_nodes *all,
+			      const char *path); /* -errno */
 
 #endif

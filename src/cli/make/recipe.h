@@ -35,7 +35,7 @@ struct recipe_held {
 	int own[2];
 };
 void recipe_hold(struct recipe_held *h);
-int recipe_let_go(struct recipe_held *h, bool counts) _must_check_; /* -errno: 1 cannot be written */
+[[nodiscard]] int recipe_let_go(struct recipe_held *h, bool counts); /* -errno: 1 cannot be written */
 
 /* recipe_failed.c */
 /* Did the node have reasons of its own for this end of the command? true: why says which. said: what it wrote last. */

@@ -21,7 +21,7 @@ struct attend_watch {
 void attend_begin(sigset_t *ret_old);
 /* Waits for the child, however long it takes, and reaps any others. 0 and its status of wait(2), or -errno. addressed:
  * users send stop signals and SIGCONT to the child itself, so nobody would continue this process if it stopped, too. */
-int attend(pid_t child, bool addressed, struct attend_watch watch, int *ret_status) _must_check_;
+[[nodiscard]] int attend(pid_t child, bool addressed, struct attend_watch watch, int *ret_status);
 bool attend_was_told_to_end(void); /* by a signal that came meanwhile, and that this process does not ignore */
 
 #endif

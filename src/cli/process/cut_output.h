@@ -12,7 +12,7 @@
 
 /* Moves everything behind `size` to FILE.lost-XXXXXX. The descriptor must stay open. is_log: the file is standard
  * error, where a loss leaves messages that no other try repeats. Returns 0, or -errno with the file unchanged. */
-int cut_output(int fd, off_t size, bool is_log) _must_check_;
+[[nodiscard]] int cut_output(int fd, off_t size, bool is_log);
 /* Returns true if all lines behind `size` are messages about a loss, by godwit or by sh, and so no output. */
 bool cut_output_is_needless(int fd, off_t size);
 /* Notes where the output of the try begins that is about to start. */

@@ -10,7 +10,7 @@ struct cli;
 
 /* Says on standard error what it has set, and may add options to cx->argv. -errno with e: an option cannot be obeyed.
  */
-int run_environment(struct cli *cx, struct err *e) _must_check_;
+[[nodiscard]] int run_environment(struct cli *cx, struct err *e);
 /* Finds the file that execvp(3) would execute. */
 bool run_find_program(const char *name, char ret[static PATH_MAX]);
 

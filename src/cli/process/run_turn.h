@@ -7,9 +7,9 @@
 #include "cli/core/cli.h"
 
 /* Adds the parameters of Register that --memory, --queue, --cpus and --now stand for. -EINVAL with e. */
-int run_turn_params(const struct cli *cx, json_t *params, struct err *e) _must_check_;
+[[nodiscard]] int run_turn_params(const struct cli *cx, json_t *params, struct err *e);
 /* *ret: the last reply. -ECANCELED: the program must not begin. After any other error there is no daemon to ask, or it
  * has refused. */
-int run_turn_await(const struct cli *cx, json_t *params, json_t **ret, struct err *e) _must_check_;
+[[nodiscard]] int run_turn_await(const struct cli *cx, json_t *params, json_t **ret, struct err *e);
 
 #endif

@@ -29,18 +29,18 @@ struct variables {
 };
 
 /* -errno with file and line in e. Release *ret in any case. */
-int variables_load(struct variables *ret, struct err *e) _must_check_;
+[[nodiscard]] int variables_load(struct variables *ret, struct err *e);
 void variables_release(struct variables *v);
 bool variables_match(const struct variables *v, enum variables_kind kind, const char *text);
 /* Returns what the table gives a variable, with {cpus} still in it, or nullptr. */
 const char *variables_value(const struct variables *v, enum variables_kind kind, const char *name);
 /* Returns a copy of value with the number in place of {cpus}, or nullptr if memory has run out. */
-char *variables_fill_in(const char *value, unsigned cpus) _must_check_;
+[[nodiscard]] char *variables_fill_in(const char *value, unsigned cpus);
 /* Gives the variables whose names match an extended shell pattern a value that outlives v. "" takes them out. */
 void variables_change(struct variables *v, const char *pattern, const char *value);
 /* Puts those of a kind into our environment. Writes " NAME=VALUE" for each to `set`, as a shell would read it, and
  * " NAME" to `kept` for each that was there. 0 or -ENOMEM. */
-int variables_set(const struct variables *v, enum variables_kind kind, unsigned cpus, FILE *set,
-		  FILE *kept) _must_check_;
+[[nodiscard]] int variables_set(const struct variables *v, enum variables_kind kind, unsigned cpus, FILE *set,
+				FILE *kept);
 
 #endif

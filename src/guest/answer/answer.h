@@ -34,17 +34,17 @@ void answer_expect(struct guest_thread *g, const struct seccomp_notif *req, bool
 uint64_t answer_current_id(const struct agent *a, uint64_t id);
 /* Completes the call that arrived as notification `id`. Returns CALL_PASSES if its memory cannot be written, in which
  * case the call still waits. */
-int answer_give(struct agent *a, uint64_t id, const struct answer *x) _must_check_;
+[[nodiscard]] int answer_give(struct agent *a, uint64_t id, const struct answer *x);
 /* Only writes the memory. This serves results that come in parts, and windows that must open before the thread
  * continues. Returns 0, -EFAULT or -EPROTO. */
-int answer_write(struct agent *a, struct answer_out out) _must_check_;
+[[nodiscard]] int answer_write(struct agent *a, struct answer_out out);
 
-static inline int _must_check_ answer_value(struct agent *a, uint64_t id, int64_t ret)
+[[nodiscard]] static inline int answer_value(struct agent *a, uint64_t id, int64_t ret)
 {
 	return answer_give(a, id, &(struct answer){.ret = ret});
 }
 
-static inline int _must_check_ answer_by_kernel(struct agent *a, uint64_t id)
+[[nodiscard]] static inline int answer_by_kernel(struct agent *a, uint64_t id)
 {
 	return answer_give(a, id, &(struct answer){.from = ANSWER_OF_KERNEL});
 }
@@ -59,11 +59,11 @@ static inline int answer_error(int r)
  * Returns CALL_WAITS. */
 int answer_later(struct guest_thread *g, enum call_phase phase, const struct seccomp_notif *req, uint64_t done);
 /* Gives a thread that has just stopped the answer that an older kernel may have lost. Returns 0 or -errno. */
-int agent_answer_again(struct guest_thread *g) _must_check_;
+[[nodiscard]] int agent_answer_again(struct guest_thread *g);
 /* Ends the call so that the thread stops and restarts it, perhaps on another node. */
-int agent_take_back(struct guest_thread *g, uint64_t id) _must_check_;
+[[nodiscard]] int agent_take_back(struct guest_thread *g, uint64_t id);
 /* Ends the call in the same way, and waits until the thread has stopped. */
-int agent_take_out(struct guest_thread *g, uint64_t id) _must_check_;
+[[nodiscard]] int agent_take_out(struct guest_thread *g, uint64_t id);
 
 /* Returns the restart code of a wait that the host's kernel was about to start. Returns 0 for any other call, which is
  * simply made again. */

@@ -11,6 +11,6 @@ void affinity_start(struct agent *a);
 void affinity_note_speed(struct agent *a, uint64_t bytes, uint64_t ns);
 void affinity_note_call(struct agent *a, pid_t thread);
 /* Sends the response to the kernel. Returns 0 or -errno. */
-int affinity_answer(const struct agent *a, struct seccomp_notif_resp *resp) _must_check_;
+[[nodiscard]] int affinity_answer(const struct agent *a, struct seccomp_notif_resp *resp);
 
 #endif

@@ -7,7 +7,7 @@
 
 /* Sends BRING_HOME, once. `g` is the thread that cannot continue here, and is interrupted; it may be null. A young
  * process first gets an agent of its own instead. Returns 0 or -errno. */
-int agent_bring_home(struct agent *a, struct guest_thread *g, unsigned reason, unsigned nr,
-		     const char *sentence) _must_check_;
+[[nodiscard]] int agent_bring_home(struct agent *a, struct guest_thread *g, unsigned reason, unsigned nr,
+				   const char *sentence);
 
 #endif

@@ -26,7 +26,7 @@ struct daemon_connection *daemon_new(void);
 /* Closes the maker's connection in the agent of a child. */
 void daemon_forget(struct agent *a);
 /* Sends the encoded message and releases the buffer. Returns 0 or -errno. */
-int daemon_send(struct agent *a, struct buf *message) _must_check_;
+[[nodiscard]] int daemon_send(struct agent *a, struct buf *message);
 /* Reports the link's speed in MiB/s. A failure is ignored. */
 void daemon_report_speed(struct agent *a, uint32_t mib);
 

@@ -20,15 +20,15 @@ struct link_end *agent_link_new(const struct link_reader *reader);
 /* Drops the maker's link in the agent of a child. */
 void agent_link_forget(struct agent *a);
 /* Makes the TLS handshake on `fd`, which is consumed, and watches the link. */
-int agent_link_start(struct agent *a, int fd, struct err *e) _must_check_;
+[[nodiscard]] int agent_link_start(struct agent *a, int fd, struct err *e);
 /* From now on, the link continues on a new connection when one fails. */
-int agent_link_last(struct agent *a) _must_check_;
+[[nodiscard]] int agent_link_last(struct agent *a);
 
 /* Flushes link_out(). Always returns 0, as a lost link ends the agent. */
 int agent_send(struct agent *a);
 /* Receives a message into *h and *body, which stay valid until the next one. Returns 0 if none has arrived. With a
  * deadline of 0, the function does not wait. */
-int agent_receive(struct agent *a, uint64_t deadline_ns, struct wire_header *h, const uint8_t **body) _must_check_;
+[[nodiscard]] int agent_receive(struct agent *a, uint64_t deadline_ns, struct wire_header *h, const uint8_t **body);
 /* Waits until the next reply with pages has been handled. Most other messages are queued for the event loop. */
 void agent_await_page(struct agent *a);
 

@@ -34,7 +34,7 @@ void action_note_call(struct guest_thread *g, unsigned sig, const struct sigfram
 /* Learns from home's reply to that call. */
 void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answer);
 /* Handles ACTIONS. */
-int actions_told(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int actions_told(struct agent *a, const uint8_t *body, size_t n);
 /* Forgets an action that home's kernel has changed. */
 void action_forget(struct agent *a, uint64_t sig);
 /* Returns the number of the action's last change. A child starts with its maker's number. */

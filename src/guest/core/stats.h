@@ -19,22 +19,22 @@ void stats_answer(struct agent *a, uint64_t id, int64_t ret, enum answer_source 
 void stats_directly(struct agent *a);
 /* Excludes the current call, as it is part of a spin. */
 void stats_spins(struct agent *a);
-int stats_end(struct guest_thread *g) _must_check_;
+[[nodiscard]] int stats_end(struct guest_thread *g);
 /* Counts bytes that the guest has read or written through a window, in calls that the agent has not seen. */
 void stats_window(struct agent *a, unsigned nr, int fd, uint64_t bytes, bool direct);
 /* Returns the cost of a wait for home that has taken this long. */
 uint64_t stats_cost_ns(struct agent *a, uint64_t ns);
 /* Handles HELPER_CROWDING. */
-int stats_crowding_told(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int stats_crowding_told(struct agent *a, const uint8_t *body, size_t n);
 /* Counts time for which the guest's calls have waited for the network. */
 void stats_waited(struct agent *a, uint64_t ns);
 /* Counts a round trip that is not a CALL. Its duration is ignored if it may have been queued behind pages. */
 void stats_trip(struct agent *a, uint64_t ns, bool behind_pages);
 
 /* Encodes SERVED, if anything has changed. */
-int stats_tell(struct agent *a) _must_check_;
+[[nodiscard]] int stats_tell(struct agent *a);
 /* Encodes SERVED for a guest that may leave. The cost is left out, as the pings report it. */
-int stats_tell_counts(struct agent *a) _must_check_;
+[[nodiscard]] int stats_tell_counts(struct agent *a);
 /* Counts a thread's answered CALL that may have slept at home. */
 void stats_untimed(const struct guest_thread *g);
 /* Returns the average cost of a forwarded call since the last query, given that the timed calls took `timed_us`. */
@@ -43,6 +43,6 @@ uint64_t stats_call_us(struct agent *a, uint64_t timed_us);
 uint64_t stats_as_calls(struct agent *a, uint64_t call_us);
 bool stats_is_traced(const struct agent *a);
 /* Handles SERVED_TRACE. */
-int stats_trace(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int stats_trace(struct agent *a, const uint8_t *body, size_t n);
 
 #endif

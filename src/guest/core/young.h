@@ -54,10 +54,10 @@ static inline struct guest_young *young_find_stopped(const struct agent *a)
 struct guest_young *young_find(struct agent *a, pid_t pid);
 struct guest_young *young_of_home_pid(struct agent *a, int64_t pid);
 /* Encodes YOUNG_MASK, which leaves with the next message that is sent. */
-int young_encode_mask(const struct guest_young *y) _must_check_;
+[[nodiscard]] int young_encode_mask(const struct guest_young *y);
 /* Asks home to give the process its own helpers, unless that has been asked before. */
-int young_request_agent(struct guest_young *y) _must_check_;
+[[nodiscard]] int young_request_agent(struct guest_young *y);
 /* Makes the same request, given the young process's copy of the agent. */
-int young_needs_agent(struct agent *copy) _must_check_;
+[[nodiscard]] int young_needs_agent(struct agent *copy);
 
 #endif

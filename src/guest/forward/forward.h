@@ -6,13 +6,13 @@
 #include "guest/core/threads.h"
 
 /* Sends the call home as CALL, with the buffers in a->segments. Returns 0 or -errno. */
-int agent_forward(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int agent_forward(struct guest_thread *g, const struct seccomp_notif *req);
 /* Sends a read or write home that is too long for a CALL. Returns as described in answer/answer.h. */
-int agent_forward_long(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int agent_forward_long(struct guest_thread *g, const struct seccomp_notif *req);
 /* Notes that the thread is about to send a request that home will answer. */
 void agent_note_question(struct guest_thread *g);
 /* Brings the process home, where it makes the call. Returns CALL_WAITS or -errno. */
-int agent_leave_to_home(struct guest_thread *g, const struct seccomp_notif *req, unsigned reason) _must_check_;
+[[nodiscard]] int agent_leave_to_home(struct guest_thread *g, const struct seccomp_notif *req, unsigned reason);
 /* Returns true if home had started the call before a move. A call that the move only caught on its way is new, and
  * must not continue a wait that a handler has ended. */
 bool agent_was_begun(const struct guest_thread *g, unsigned nr);

@@ -6,10 +6,10 @@
 #include "guest/core/threads.h"
 
 /* Rewrites *regs, which are those of a stopped thread, for its image. */
-int registers_for_home(struct guest_thread *g, struct regs *regs) _must_check_;
+[[nodiscard]] int registers_for_home(struct guest_thread *g, struct regs *regs);
 /* Returns in *ret the context that a signal would interrupt now, as home would see it, outside the agent's code. *code
  * is the restart code of the call that the thread is in, or 0. */
-int agent_interrupted(struct guest_thread *g, struct regs *ret, int64_t *code) _must_check_;
+[[nodiscard]] int agent_interrupted(struct guest_thread *g, struct regs *ret, int64_t *code);
 /* Returns the stack pointer of a thread that waits in a call, or 0 if it is unknown. */
 uint64_t agent_stack_pointer(const struct guest_thread *g);
 

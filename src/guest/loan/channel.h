@@ -118,39 +118,39 @@ struct exchange {
 };
 
 /* Those that take a call return as in answer/answer.h. channels.c; the first four are what a kind supplies: loans.c. */
-int channel_take(struct agent *a, const struct loan_grant *m) _must_check_;
-int channel_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
-int channel_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events) _must_check_;
-int channel_give_back(struct agent *a, struct loan *l) _must_check_; /* frees it */
+[[nodiscard]] int channel_take(struct agent *a, const struct loan_grant *m);
+[[nodiscard]] int channel_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l);
+[[nodiscard]] int channel_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events);
+[[nodiscard]] int channel_give_back(struct agent *a, struct loan *l); /* frees it */
 /* CHANNEL_TAKEN, which goes with what is sent next. */
-int channel_tell(struct agent *a, struct channel *c, uint64_t wants, uint64_t room) _must_check_;
+[[nodiscard]] int channel_tell(struct agent *a, struct channel *c, uint64_t wants, uint64_t room);
 void channels_forget(struct loans *of_maker); /* in the agent of a child */
 
 /* channel_reads.c */
 int channel_read(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c, const struct exchange *x);
-int channel_refuse(struct agent *a, const struct seccomp_notif *req, struct channel *c, int error) _must_check_;
+[[nodiscard]] int channel_refuse(struct agent *a, const struct seccomp_notif *req, struct channel *c, int error);
 int channel_tell_unread(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c); /* FIONREAD */
 /* Whether a wait finds it readable. waits: that will go on if not. -errno or enum verdict. */
-int channel_judge_input(struct guest_thread *g, struct channel *c, bool waits, uint32_t *ret_events) _must_check_;
+[[nodiscard]] int channel_judge_input(struct guest_thread *g, struct channel *c, bool waits, uint32_t *ret_events);
 void channel_close_window(struct agent *a, struct channel *c);
 /* Returns how many of them are dealt with; fewer if there is a gap before them, or no room. */
 size_t channel_add(struct agent *a, struct channel *c, const struct wire_channel_bytes *m, uint64_t way_ns);
-int channel_bytes(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_BYTES from home */
-int channel_put_unread(struct agent *a, struct channel *c) _must_check_; /* what home's kernel may lack */
+[[nodiscard]] int channel_bytes(struct agent *a, const uint8_t *body, size_t n); /* CHANNEL_BYTES from home */
+[[nodiscard]] int channel_put_unread(struct agent *a, struct channel *c); /* what home's kernel may lack */
 
 /* channel_writes.c */
 int channel_write(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c, const struct exchange *x);
-int channel_judge_output(struct agent *a, struct channel *c, uint32_t *ret_events) _must_check_; /* as above */
+[[nodiscard]] int channel_judge_output(struct agent *a, struct channel *c, uint32_t *ret_events); /* as above */
 uint64_t channel_room_left(const struct channel *c);
 bool channel_is_writable(const struct channel *c);
-int channel_put(struct agent *a, struct channel *c, struct wire_bytes content) _must_check_; /* it has been answered */
-int channel_send_kept(struct agent *a, struct channel *c) _must_check_; /* home, with what is sent next */
+[[nodiscard]] int channel_put(struct agent *a, struct channel *c, struct wire_bytes content); /* it has been answered */
+[[nodiscard]] int channel_send_kept(struct agent *a, struct channel *c); /* home, with what is sent next */
 /* The guest does something that others may notice: by that channel, or nullptr. */
-int channels_before_effect(struct agent *a, const struct channel *by) _must_check_;
-int channel_room(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_ROOM */
+[[nodiscard]] int channels_before_effect(struct agent *a, const struct channel *by);
+[[nodiscard]] int channel_room(struct agent *a, const uint8_t *body, size_t n); /* CHANNEL_ROOM */
 
 /* short_cuts.c */
-int short_cut_offered(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_SHORT_CUT */
+[[nodiscard]] int short_cut_offered(struct agent *a, const uint8_t *body, size_t n); /* CHANNEL_SHORT_CUT */
 bool short_cut_is_open(const struct channel *c);
 bool short_cut_send(struct channel *c, const struct wire_channel_bytes *m); /* false: it is not open */
 void short_cut_go_on(struct channel *c); /* bytes that it has brought may have their place by now */
@@ -183,27 +183,27 @@ int64_t wait_list_write(struct agent *a, const uint64_t args[6], const struct wa
 void wait_list_shorten(struct agent *a, unsigned nr, uint64_t args[6], uint64_t left_ns);
 
 /* waits.c */
-int waits_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int waits_serve(struct guest_thread *g, const struct seccomp_notif *req);
 void waits_note_reply(struct guest_thread *g, int64_t ret); /* to any call */
 /* Could a call at home wait for the channel, or do anything else to a set that has it? */
 bool waits_concern(struct agent *a, const struct channel *c, unsigned nr, const uint64_t args[6]);
 
 /* entries.c */
-int entries_control(struct guest_thread *g, const struct seccomp_notif *req) _must_check_; /* epoll_ctl() */
+[[nodiscard]] int entries_control(struct guest_thread *g, const struct seccomp_notif *req); /* epoll_ctl() */
 bool entries_have_set(const struct channel *c, int set);
 bool entries_any(const struct agent *a, int set);
 void entries_note_edge(struct channel *c, uint32_t events);
 /* Counts in *ret_ready the channels that have events for the set. -errno or enum verdict. */
-int entries_judge(struct guest_thread *g, int set, bool waits, size_t *ret_ready) _must_check_;
+[[nodiscard]] int entries_judge(struct guest_thread *g, int set, bool waits, size_t *ret_ready);
 /* Writes up to `most` of those events there, of channels that were lent before that CALL. How many, or -errno. */
-int entries_report(struct guest_thread *g, int set, uint64_t to, size_t most, uint64_t before_seq) _must_check_;
+[[nodiscard]] int entries_report(struct guest_thread *g, int set, uint64_t to, size_t most, uint64_t before_seq);
 
 /* watches.c */
 enum verdict watch_judge(struct guest_thread *g, const struct pollfd *p, short *ret_found);
 enum verdict watch_judge_set(struct guest_thread *g, int set, bool *ret_stirred);
 bool watch_is_set(const struct agent *a, int fd); /* one whose entries we may keep */
-int watches_ask(struct agent *a) _must_check_; /* about all that the first two have not known */
-int watches_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* WATCH_TOLD */
+[[nodiscard]] int watches_ask(struct agent *a); /* about all that the first two have not known */
+[[nodiscard]] int watches_told(struct agent *a, const uint8_t *body, size_t n); /* WATCH_TOLD */
 void watch_forget(struct agent *a, int fd);
 void watches_forget(struct channels *all);
 

@@ -55,13 +55,13 @@ struct direct_file *direct_by_number(const struct agent *a,
 				     int fd); /* nullptr: none, or its content is still to come */
 void direct_set_gate(struct agent *a);
 bool direct_close_gate(struct agent *a, const struct guest_thread *caller);
-int direct_put_at(struct agent *a, uint64_t id, int fd, int number) _must_check_;
-int direct_plug_stale(struct agent *a, uint64_t id) _must_check_;
-int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret) _must_check_;
+[[nodiscard]] int direct_put_at(struct agent *a, uint64_t id, int fd, int number);
+[[nodiscard]] int direct_plug_stale(struct agent *a, uint64_t id);
+[[nodiscard]] int direct_attributes(const struct agent *a, struct direct_file *f, struct stat *ret);
 bool direct_look_soon(struct agent *a); /* false: out of memory */
 void direct_make_due(struct agent *a, struct direct_file *f);
-int direct_send_back(struct agent *a, struct direct_file *f, enum loan_how how, uint64_t id) _must_check_;
-int direct_send_back_due(struct agent *a, uint64_t id) _must_check_;
+[[nodiscard]] int direct_send_back(struct agent *a, struct direct_file *f, enum loan_how how, uint64_t id);
+[[nodiscard]] int direct_send_back_due(struct agent *a, uint64_t id);
 void direct_forget_cached(const struct direct_file *f);
 void direct_remove(struct agent *a, struct direct_file *f); /* frees it */
 

@@ -145,13 +145,13 @@ static inline struct guest_file *lent_next(const struct agent *a, unsigned kinds
 }
 
 /* loans.c: a grant goes back at once. */
-int loan_refuse(struct agent *a, uint32_t id, enum loan_how how) _must_check_;
+[[nodiscard]] int loan_refuse(struct agent *a, uint32_t id, enum loan_how how);
 
 /* file.c. The first four are what a kind supplies: loans.c. */
-int file_take(struct agent *a, const struct loan_grant *m) _must_check_;
-int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
-int file_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events) _must_check_;
-int file_give_back(struct agent *a, struct loan *l) _must_check_; /* frees it */
+[[nodiscard]] int file_take(struct agent *a, const struct loan_grant *m);
+[[nodiscard]] int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l);
+[[nodiscard]] int file_sync(struct agent *a, struct loan *l, const struct seccomp_notif *req, unsigned *events);
+[[nodiscard]] int file_give_back(struct agent *a, struct loan *l); /* frees it */
 struct guest_file *lent_new(struct agent *a, struct loan l); /* nullptr: there is no room for it */
 void lent_before_message(struct agent *a); /* that may tell the guest that a file of /mfs was written */
 bool lent_has_written_since(const struct agent *a, uint64_t seq); /* ahead, since that call went home */
@@ -164,52 +164,53 @@ void term_note_answer(struct agent *a, uint64_t asked_boot_ns, uint64_t home_mon
 
 /* Those that take a call return as in answer/answer.h. */
 void reads_note_reply(struct agent *a); /* a trip has ended */
-int reads_content(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CONTENT */
-int reads_same(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_SAME */
+[[nodiscard]] int reads_content(struct agent *a, const uint8_t *body, size_t n); /* FILE_CONTENT */
+[[nodiscard]] int reads_same(struct agent *a, const uint8_t *body, size_t n); /* FILE_SAME */
 void reads_end(struct agent *a, struct guest_file *f); /* closes its window */
 int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
-int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f) _must_check_;
+[[nodiscard]] int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f);
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret);
 int scans_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		const struct sysc_transfer *t);
 void scans_close_window(struct agent *a); /* before the guest may learn or do anything */
 /* content.data is nullptr if home has confirmed a guess. */
-int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content) _must_check_;
+[[nodiscard]] int scans_content(struct agent *a, struct guest_file *f, struct wire_bytes content);
 int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		 const struct sysc_transfer *t);
 int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
 		  const struct sysc_transfer *t);
 void writes_begin(struct agent *a, const struct seccomp_notif *req, struct loan *l); /* opens the window */
 /* What the guest has written into its window goes home before whatever is said next. */
-int writes_flush(struct agent *a) _must_check_;
-int writes_end(struct agent *a) _must_check_; /* the same, but nothing is sent yet */
+[[nodiscard]] int writes_flush(struct agent *a);
+[[nodiscard]] int writes_end(struct agent *a); /* the same, but nothing is sent yet */
 void writes_send_soon(struct agent *a); /* unless something else is sent first, and takes along what waits */
 void writes_note_effect(struct agent *a); /* others will see what the guest has just done */
-int writes_credited(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* FILE_CREDIT */
+[[nodiscard]] int writes_credited(struct agent *a, const uint8_t *body, size_t n); /* FILE_CREDIT */
 void writes_note_grant(struct agent *a, uint64_t credit); /* LOAN_TAG_CREDIT */
 bool positions_are_movable(const struct guest_file *f); /* of a written file, without a trip */
-int positions_move(struct agent *a, struct guest_file *f, uint64_t to) _must_check_; /* the guest has done so */
+[[nodiscard]] int positions_move(struct agent *a, struct guest_file *f, uint64_t to); /* the guest has done so */
 int positions_seek(struct agent *a, const struct seccomp_notif *req, struct guest_file *f);
-int positions_tell(struct agent *a, struct guest_file *f) _must_check_; /* goes with what is sent next */
-int positions_set(struct agent *a, struct guest_file *f, uint64_t position) _must_check_; /* and tells it */
-int positions_told(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LOAN_SYNC */
+[[nodiscard]] int positions_tell(struct agent *a, struct guest_file *f); /* goes with what is sent next */
+[[nodiscard]] int positions_set(struct agent *a, struct guest_file *f, uint64_t position); /* and tells it */
+[[nodiscard]] int positions_told(struct agent *a, const uint8_t *body, size_t n); /* LOAN_SYNC */
 bool positions_tell_soon(struct agent *a); /* of shared files. False: out of memory */
 /* Tells them now: if the guest is killed, the next reader must not get input again whose output is written. */
-int positions_before_write(struct agent *a) _must_check_;
-int writes_put(struct agent *a) _must_check_; /* as writes_flush(), but the window stays open and nothing is sent yet */
+[[nodiscard]] int positions_before_write(struct agent *a);
+[[nodiscard]] int
+writes_put(struct agent *a); /* as writes_flush(), but the window stays open and nothing is sent yet */
 void cached_note_read(struct agent *a, const struct guest_file *f, uint64_t at, struct wire_bytes content);
 void cached_note_write(struct agent *a, struct guest_file *f,
 		       const struct wire_file_write *m); /* at the old position */
 uint64_t cached_run(const struct agent *a, const struct guest_file *f, uint64_t at, uint64_t most,
 		    bool *ret_there); /* as blocks_run() */
 /* Asks home for content. The guest must not see that part of the ring, which may be overwritten at once. */
-int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes) _must_check_;
-int signal_loan_take(struct agent *a, const struct loan_grant *m) _must_check_;
-int signal_loan_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l) _must_check_;
-int signal_loan_end_now(struct agent *a) _must_check_; /* if there is one; sends at once */
-int signal_loan_give_back(struct agent *a, struct loan *l) _must_check_;
+[[nodiscard]] int cached_ask(struct agent *a, const struct guest_file *f, uint64_t at, uint32_t bytes);
+[[nodiscard]] int signal_loan_take(struct agent *a, const struct loan_grant *m);
+[[nodiscard]] int signal_loan_serve(struct guest_thread *g, const struct seccomp_notif *req, struct loan *l);
+[[nodiscard]] int signal_loan_end_now(struct agent *a); /* if there is one; sends at once */
+[[nodiscard]] int signal_loan_give_back(struct agent *a, struct loan *l);
 int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_file *f); /* any other call */
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq); /* it is lent behind that CALL */
 bool opens_trial_has_expired(const struct guest_file *f);

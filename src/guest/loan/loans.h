@@ -26,19 +26,19 @@ struct loans *loans_new(void); /* nullptr: out of memory */
 struct loans *loans_after_fork(struct loans *of_maker); /* the same for the agent of a child; closes its copies */
 
 /* These two return as in answer/answer.h. The first sees each call; the second those that no CALL can carry. */
-int loans_serve(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
-int loans_accept_long(struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted) _must_check_;
+[[nodiscard]] int loans_serve(struct guest_thread *g, const struct seccomp_notif *req);
+[[nodiscard]] int loans_accept_long(struct guest_thread *g, const struct seccomp_notif *req, bool *ret_accepted);
 /* Sends LONG_CALL for a call that the previous function has accepted, once it is in CALL_AT_HOME. */
-int loans_send_long(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int loans_send_long(struct guest_thread *g, const struct seccomp_notif *req);
 /* This call is next for home, which then has all as the guest sees it. nullptr: a question that is no call. */
-int loans_before_trip(struct agent *a, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int loans_before_trip(struct agent *a, const struct seccomp_notif *req);
 int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m); /* returns the call's result */
 /* Home has answered an epoll_wait(), perhaps only for the descriptors that are not lent. As in answer/answer.h. */
-int loans_finish_wait(struct guest_thread *g, int64_t ret) _must_check_;
+[[nodiscard]] int loans_finish_wait(struct guest_thread *g, int64_t ret);
 int64_t loans_interrupt(struct guest_thread *g); /* the call in CALL_AWAITS ends early. Its restart code, or 0 */
-int loans_event(struct agent *a, enum loans_event event) _must_check_;
-int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_;
-int loans_go_on(struct agent *a) _must_check_; /* a->loans_due, before the calls that were held are taken up */
+[[nodiscard]] int loans_event(struct agent *a, enum loans_event event);
+[[nodiscard]] int loans_message(struct agent *a, const struct wire_header *h, const uint8_t *body);
+[[nodiscard]] int loans_go_on(struct agent *a); /* a->loans_due, before the calls that were held are taken up */
 void loans_end(struct agent *a); /* the process has ended at home, which waits until nothing is written any more */
 
 /* The term: for how long loans outlast home's silence. */

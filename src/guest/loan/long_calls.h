@@ -9,11 +9,11 @@
 
 int64_t long_call_replied(struct guest_thread *g, int64_t ret); /* at each REPLY; returns the call's result */
 
-int long_refused(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_REFUSED */
-int long_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
-int long_part(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */
+[[nodiscard]] int long_refused(struct agent *a, const uint8_t *body, size_t n); /* LONG_REFUSED */
+[[nodiscard]] int long_asked(struct agent *a, const uint8_t *body, size_t n); /* LONG_ASK */
+[[nodiscard]] int long_part(struct agent *a, const uint8_t *body, size_t n); /* LONG_PART */
 int long_call_written(const struct agent *a); /* the descriptor of the long write that is under way, or -1 */
 /* 1: the call waits for a long one, as it would disturb that or leave a hole if the process ended. */
-int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int long_call_holds(struct guest_thread *g, const struct seccomp_notif *req);
 
 #endif

@@ -6,8 +6,8 @@
 #include "guest/core/agent.h"
 
 /* Returns the connection to a new opener for that user, or -errno. One that is refused shows at its first use. */
-int opener_start(struct agent *a, uint32_t uid) _must_check_;
+[[nodiscard]] int opener_start(struct agent *a, uint32_t uid);
 /* The file, or -errno. This opener will give none any more after -ECONNRESET, or -ETIMEDOUT if it is only slow. */
-int opener_open(int opener, const struct wire_direct_open *m) _must_check_;
+[[nodiscard]] int opener_open(int opener, const struct wire_direct_open *m);
 
 #endif

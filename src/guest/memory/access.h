@@ -21,12 +21,12 @@ bool agent_wait_for_memory(uint64_t *until);
 bool agent_may_retry(int error, uint64_t *until);
 bool agent_in_file_range(const struct agent *a, uint64_t addr, uint64_t len);
 /* Finds a mapping of the guest, and returns as maps_query() does. */
-int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret) _must_check_;
+[[nodiscard]] int agent_query_mapping(struct agent *a, uint64_t addr, struct image_vma *ret);
 /* Returns true if the page can be accessed without the agent's help. */
 bool agent_has_page(struct agent *a, uint64_t addr);
 /* Must precede the installation of a file's pages. The kernel refuses them where the guest has unmapped the file, but
  * not if memory under a userfaultfd lies there by now, as during pre-copy and post-copy. */
-int agent_check_file_ranges(struct agent *a) _must_check_;
+[[nodiscard]] int agent_check_file_ranges(struct agent *a);
 /* Returns true if a mapping in [start, end) has one of these flags. This works for the kinds that only home creates:
  * VMA_NAMELESS and VMA_LOCKED. */
 bool agent_has_kind(const struct agent *a, uint32_t flags, uint64_t start, uint64_t end);

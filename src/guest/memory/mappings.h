@@ -6,13 +6,13 @@
 #include "guest/core/agent.h"
 
 struct mappings *mappings_new(void); /* nullptr: out of memory */
-int mappings_read(struct agent *a, struct image_maps *m) _must_check_; /* without their flags */
+[[nodiscard]] int mappings_read(struct agent *a, struct image_maps *m); /* without their flags */
 /* With their flags, while the guest still runs. -EAGAIN: the time is up, and the next call reads on. Else *ret is valid
  * until the next of these calls; it is empty after -EIO. */
-int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_maps **ret) _must_check_;
+[[nodiscard]] int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_maps **ret);
 void mappings_note_file(struct agent *a); /* the guest maps one */
 void mappings_forget(struct agent *a); /* what was read ahead */
-int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e) _must_check_; /* with their flags */
+[[nodiscard]] int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e); /* with their flags */
 /* The guest may have guarded pages, or said what fork() and core dumps do with a mapping. */
 void mappings_note_advice(struct agent *a);
 bool mappings_may_be_guarded(const struct agent *a);

@@ -58,17 +58,17 @@ static inline bool postcopy_is_arriving(const struct agent *a)
 /* Returns null if memory is short. */
 struct agent_postcopy *postcopy_new(void);
 /* Handles IMAGE_LATER. */
-int postcopy_announce(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int postcopy_announce(struct agent *a, const uint8_t *body, size_t n);
 /* Registers the missing ranges after IMAGE_END, so that an access to them waits. */
-int postcopy_prepare(struct agent *a, struct err *e) _must_check_;
+[[nodiscard]] int postcopy_prepare(struct agent *a, struct err *e);
 /* Starts the requests, once the guest runs. */
 void postcopy_begin(struct agent *a);
 /* Resumes requests that have paused. Each LINK_PING calls this. */
 void postcopy_go_on(struct agent *a);
 /* Handles POSTCOPY_REPLY. *ret must be zero at first, and is also valid after an error. */
-int postcopy_reply(struct agent *a, const uint8_t *body, size_t n, struct postcopy_outcome *ret) _must_check_;
+[[nodiscard]] int postcopy_reply(struct agent *a, const uint8_t *body, size_t n, struct postcopy_outcome *ret);
 /* Switches to spilling, and takes over the descriptor. No post-copy may be under way. */
-int postcopy_spills(struct agent *a, int uffd) _must_check_;
+[[nodiscard]] int postcopy_spills(struct agent *a, int uffd);
 /* Resets the state in the agent of a child. */
 void postcopy_after_fork(struct agent *a);
 /* Returns when all memory is here. For a guest that spills, it returns when no page is in flight. */
@@ -93,7 +93,7 @@ void postcopy_await_change(struct agent *a);
 /* Serves as tracee.meanwhile. An injected call that unmaps such memory returns only when its event has been read. */
 void postcopy_meanwhile(void *agent);
 /* Handles POSTCOPY_REQUEST. The guest has moved on to another host, which requests the pages that were left here. */
-int postcopy_give(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int postcopy_give(struct agent *a, const uint8_t *body, size_t n);
 /* Returns about how many bytes have yet to arrive. Spilled pages do not count. */
 uint64_t postcopy_to_come(const struct agent *a);
 /* Returns true if any page of the range is missing. */

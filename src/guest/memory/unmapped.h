@@ -6,10 +6,10 @@
 #include "guest/core/agent.h"
 
 void unmapped_begin(void); /* a link has begun */
-int unmapped_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* UNMAPPED_ASK */
+[[nodiscard]] int unmapped_asked(struct agent *a, const uint8_t *body, size_t n); /* UNMAPPED_ASK */
 void unmapped_note_size(struct agent *a, uint64_t bytes); /* of all the guest's mappings */
 void unmapped_note_file(struct agent *a); /* the deputy has mapped one */
 bool unmapped_is_due(void);
-int unmapped_tell(struct agent *a) _must_check_; /* not inside of a handler, which may be making a mapping */
+[[nodiscard]] int unmapped_tell(struct agent *a); /* not inside of a handler, which may be making a mapping */
 
 #endif

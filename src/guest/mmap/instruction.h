@@ -8,6 +8,6 @@
 /* Decodes the instruction into g->access. Returns false if it is not a known one. */
 bool instruction_decode(struct guest_thread *g);
 /* Advances the thread past the instruction, as if that had found the low bytes of `old` in memory. */
-int instruction_complete(struct guest_thread *g, uint64_t old) _must_check_;
+[[nodiscard]] int instruction_complete(struct guest_thread *g, uint64_t old);
 
 #endif

@@ -10,11 +10,11 @@ struct shared_objects *shared_objects_new(void);
 /* Returns the range that contains all shared objects. It is empty if there are none. */
 struct sysc_range shared_objects_span(const struct agent *a);
 /* Handles a thread that is stopped for a signal. Returns 1 if it faulted on a shared object, 0 if not, or -errno. */
-int object_fault(struct guest_thread *g) _must_check_;
+[[nodiscard]] int object_fault(struct guest_thread *g);
 /* Handles OBJECT_ACCESSED. */
-int object_accessed(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int object_accessed(struct agent *a, const uint8_t *body, size_t n);
 /* Handles SEMAPHORE_WORDS. */
-int semaphore_words(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int semaphore_words(struct agent *a, const uint8_t *body, size_t n);
 /* Returns true if the host's kernel might touch a shared object for the call, other than by unmapping all of it. */
 bool shared_objects_are_touched(const struct agent *a, unsigned nr, const uint64_t args[6]);
 /* Notes a call that the host's kernel is about to make. */

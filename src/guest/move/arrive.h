@@ -5,8 +5,8 @@
 
 #include "guest/core/agent.h"
 
-int arrive_hello(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* LINK_HELLO */
-int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_; /* any part of it */
-int arrive_go(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* GO */
+[[nodiscard]] int arrive_hello(struct agent *a, const uint8_t *body, size_t n); /* LINK_HELLO */
+[[nodiscard]] int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *body); /* any part of it */
+[[nodiscard]] int arrive_go(struct agent *a, const uint8_t *body, size_t n); /* GO */
 
 #endif

@@ -17,7 +17,7 @@ uid_t fence_choose_uid(void);
 /* In the child. It keeps memfd as FENCE_MEMFD, reports by sock (SOCK_SEQPACKET), and waits to be taken apart. */
 [[noreturn]] void fence_child(int memfd, int sock, uid_t uid);
 /* In the agent, with the other end of sock. The caller owns the child's userfaultfds, also after an error. */
-int fence_await(int sock, int *const ret_uffds[static FENCE_UFFDS], uint64_t deadline_ns, struct err *e) _must_check_;
+[[nodiscard]] int fence_await(int sock, int *const ret_uffds[static FENCE_UFFDS], uint64_t deadline_ns, struct err *e);
 const char *fence_namespace_error(int error); /* of unshare(2), in words */
 
 #endif

@@ -8,6 +8,6 @@
 void agent_freeze(struct agent *a, enum freeze_kind how);
 void agent_give_image(struct agent *a); /* all threads stand, and home waits for it */
 /* Handles RESUME: the guest stays on this host after all. */
-int agent_resume(struct agent *a) _must_check_;
+[[nodiscard]] int agent_resume(struct agent *a);
 
 #endif

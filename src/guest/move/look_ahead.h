@@ -7,7 +7,7 @@
 
 struct look_ahead *look_ahead_new(void); /* nullptr: out of memory */
 void look_ahead_forget(struct agent *a); /* in the agent of a child */
-int look_ahead_begin(struct agent *a, const struct wire_header *h, const uint8_t *body) _must_check_;
-int look_ahead_finish(struct agent *a) _must_check_; /* at once, if one has begun */
+[[nodiscard]] int look_ahead_begin(struct agent *a, const struct wire_header *h, const uint8_t *body);
+[[nodiscard]] int look_ahead_finish(struct agent *a); /* at once, if one has begun */
 
 #endif

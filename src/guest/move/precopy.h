@@ -6,9 +6,9 @@
 #include "guest/core/threads.h"
 
 /* Handles PRECOPY, once the mappings have been read. */
-int precopy_begin(struct agent *a, const struct image_maps *maps) _must_check_;
+[[nodiscard]] int precopy_begin(struct agent *a, const struct image_maps *maps);
 /* Handles PRECOPY_NEXT. */
-int precopy_next(struct agent *a) _must_check_;
+[[nodiscard]] int precopy_next(struct agent *a);
 /* Notes that the thread's call is about to be answered. */
 void precopy_replied(struct guest_thread *g);
 

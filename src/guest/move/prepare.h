@@ -6,6 +6,6 @@
 #include "guest/core/agent.h"
 
 /* ret_drawback is set if guests can run here, but not as well as elsewhere. */
-int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e) _must_check_;
+[[nodiscard]] int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e);
 
 #endif

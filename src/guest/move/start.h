@@ -5,7 +5,7 @@
 
 #include "guest/core/agent.h"
 
-int agent_built(struct agent *a, struct err *e) _must_check_; /* after IMAGE_END: fence the guest */
-int agent_run(struct agent *a) _must_check_; /* lets all threads go from their images' raw registers */
+[[nodiscard]] int agent_built(struct agent *a, struct err *e); /* after IMAGE_END: fence the guest */
+[[nodiscard]] int agent_run(struct agent *a); /* lets all threads go from their images' raw registers */
 
 #endif

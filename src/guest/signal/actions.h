@@ -6,9 +6,9 @@
 #include "guest/core/threads.h"
 
 /* Answers the call from the known actions, or sends it home. */
-int action_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int action_call(struct guest_thread *g, const struct seccomp_notif *req);
 /* Answers a young process's change of an action, if that makes no difference to home yet. Home must learn of the change
  * later, unless the signal's action cannot change. */
-int action_change(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int action_change(struct guest_thread *g, const struct seccomp_notif *req);
 
 #endif

@@ -5,11 +5,11 @@
 
 #include "guest/core/threads.h"
 
-int cpu_fault_prepare(struct agent *a, struct err *e) _must_check_; /* before the filter is installed */
+[[nodiscard]] int cpu_fault_prepare(struct agent *a, struct err *e); /* before the filter is installed */
 /* The thread stands before a signal of the kernel here. 1: home is asked, and it goes on standing; 0: the instruction
  * is to be made again at home. */
-int cpu_fault_ask(struct guest_thread *g) _must_check_;
-int cpu_fault_ask_again(struct guest_thread *g) _must_check_; /* home may have passed over the first time */
+[[nodiscard]] int cpu_fault_ask(struct guest_thread *g);
+[[nodiscard]] int cpu_fault_ask_again(struct guest_thread *g); /* home may have passed over the first time */
 bool cpu_fault_is(const struct guest_thread *g, const struct guest_signal *s); /* has home sent that for it? */
 
 #endif

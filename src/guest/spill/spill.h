@@ -23,22 +23,22 @@ struct agent_spill *spill_new(void);
 /* Resets the state in the agent of a child. */
 void spill_after_fork(struct agent *a);
 /* Handles HELPER_BUDGET. */
-int spill_budget_told(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int spill_budget_told(struct agent *a, const uint8_t *body, size_t n);
 void spill_host_is_short(struct agent *a);
 void spill_note_installed(struct agent *a, uint64_t bytes);
 /* Starts a round because the host has refused a page. Returns true if the page may be requested again afterwards. */
 bool spill_handle_shortage(struct agent *a);
 /* Sends a round of pages. The guest must be stopped, with its threads' images taken and its mappings in `m`. */
-int spill_send_pages(struct agent *a, const struct image_maps *m, bool all) _must_check_;
+[[nodiscard]] int spill_send_pages(struct agent *a, const struct image_maps *m, bool all);
 /* Handles SPILL_KEPT. */
-int spill_kept(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int spill_kept(struct agent *a, const uint8_t *body, size_t n);
 void spill_resumes(struct agent *a);
 /* Encodes SPILL_STATE, if the guest spills. */
-int spill_tell(struct agent *a) _must_check_;
+[[nodiscard]] int spill_tell(struct agent *a);
 /* Sends IMAGE_SPILLED, if the guest spills. */
-int spill_send_list(struct agent *a) _must_check_;
+[[nodiscard]] int spill_send_list(struct agent *a);
 /* Handles IMAGE_SPILLED on the next host. */
-int spill_announce(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int spill_announce(struct agent *a, const uint8_t *body, size_t n);
 /* Returns true if all absent pages of the range would fit into the budget. */
 bool spill_fits_budget(struct agent *a, uint64_t addr, uint64_t n);
 

@@ -13,9 +13,9 @@ detours_direct_ip(const struct agent *a); /* where the stub's calls on direct fi
 /* The stub's call on a direct file has returned `done`. The function returns true if the call is to be made again. */
 typedef bool (*short_call_fn)(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done);
 /* The thread has stopped: it leaves the stub, and a fault in there is left to the call to report. */
-int detours_stopped(struct guest_thread *g, short_call_fn repeats) _must_check_;
+[[nodiscard]] int detours_stopped(struct guest_thread *g, short_call_fn repeats);
 /* Hides the stub and the detours from a signal handler, or from home. */
 void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats);
-int detours_remove(struct agent *a) _must_check_; /* all threads stand, and their registers point to none */
+[[nodiscard]] int detours_remove(struct agent *a); /* all threads stand, and their registers point to none */
 
 #endif

@@ -71,7 +71,7 @@ void rings_trim(struct agent *a); /* the kernel gets the pages of those that nob
 
 /* The guest makes this call often. 1: it has got the memory, or could not, and makes the call again; 0: nothing was to
  * be done. */
-int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req);
 /* Each opens the window for calls like this one. False: not now. */
 bool window_show(struct agent *a, const struct seccomp_notif *req, const struct window_view *v, uint64_t position);
 bool window_show_placed(struct agent *a, const struct seccomp_notif *req, const struct window_view *v); /* pread() */

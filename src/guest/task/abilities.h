@@ -8,7 +8,7 @@
 
 /* Finds out all of the following. It must run before the agent has a filter of its own. Fails if the host's filter
  * rules out guests. */
-int abilities_probe(struct err *e) _must_check_;
+[[nodiscard]] int abilities_probe(struct err *e);
 /* The kernel lacks the native calls from this number on. 0: it has all of them. */
 unsigned abilities_first_lacking(void);
 bool abilities_lack(unsigned nr);

@@ -7,9 +7,9 @@
 
 void barriers_register(void); /* in the task that will be the guest */
 void barriers_begin(void); /* finds out whether this kernel can make one */
-int barriers_call(struct guest_thread *g,
-		  const struct seccomp_notif *req) _must_check_; /* any that the table forwards */
+[[nodiscard]] int barriers_call(struct guest_thread *g,
+				const struct seccomp_notif *req); /* any that the table forwards */
 /* Answers the thread's call, to which home has said `ret`. */
-int barriers_replied(struct guest_thread *g, int64_t ret) _must_check_;
+[[nodiscard]] int barriers_replied(struct guest_thread *g, int64_t ret);
 
 #endif

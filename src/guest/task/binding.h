@@ -6,8 +6,8 @@
 #include "guest/core/threads.h"
 
 /* If the thread has stopped for a fault on home's MPX registers, prepares it to continue without a signal. */
-int binding_stopped(struct guest_thread *g) _must_check_;
+[[nodiscard]] int binding_stopped(struct guest_thread *g);
 /* Fits the saved registers to home's CPU. The thread's image has its registers, and the memory is sent next. */
-int binding_leaves(struct guest_thread *g) _must_check_;
+[[nodiscard]] int binding_leaves(struct guest_thread *g);
 
 #endif

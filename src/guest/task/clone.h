@@ -13,19 +13,19 @@ struct next_id {
 };
 
 /* Serves the calls that create or end a task, and set_tid_address(2). Returns as described in answer/answer.h. */
-int thread_call(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int thread_call(struct guest_thread *g, const struct seccomp_notif *req);
 /* Lets the queued threads create their thread or process, until one of them is cloning. */
-int threads_next_clone(struct agent *a) _must_check_;
+[[nodiscard]] int threads_next_clone(struct agent *a);
 /* Home has created the task `tid`, or has ended the thread. These functions make the guest do the same. */
-int thread_made(struct guest_thread *g, int64_t tid) _must_check_;
-int thread_ended_at_home(struct guest_thread *g) _must_check_;
+[[nodiscard]] int thread_made(struct guest_thread *g, int64_t tid);
+[[nodiscard]] int thread_ended_at_home(struct guest_thread *g);
 /* Handles the stop in which the thread reports that it has created another. */
-int thread_cloned(struct guest_thread *g) _must_check_;
+[[nodiscard]] int thread_cloned(struct guest_thread *g);
 /* If the thread was to create another and has not done so, tells home to end the new deputy thread. */
-int thread_not_made(struct guest_thread *g) _must_check_;
+[[nodiscard]] int thread_not_made(struct guest_thread *g);
 /* Makes `tid` the id of the next task in the guest's pid namespace. */
-int thread_next_id(struct agent *a, pid_t tid) _must_check_;
+[[nodiscard]] int thread_next_id(struct agent *a, pid_t tid);
 /* Clones the main thread into the other threads of an image. */
-int threads_build(struct agent *a, struct err *e) _must_check_;
+[[nodiscard]] int threads_build(struct agent *a, struct err *e);
 
 #endif

@@ -5,10 +5,10 @@
 
 #include "guest/core/threads.h"
 
-int cpu_hiding_configure(struct wire_bytes features) _must_check_; /* as in HELPER_GUEST */
-int cpu_hiding_prepare(struct agent *a,
-		       struct err *e) _must_check_; /* while the guest is built, before its threads are */
-int cpu_hiding_stopped(struct guest_thread *g)
-    _must_check_; /* if that was for cpuid, it now stands behind it, without a signal */
+[[nodiscard]] int cpu_hiding_configure(struct wire_bytes features); /* as in HELPER_GUEST */
+[[nodiscard]] int cpu_hiding_prepare(struct agent *a,
+				     struct err *e); /* while the guest is built, before its threads are */
+[[nodiscard]] int
+cpu_hiding_stopped(struct guest_thread *g); /* if that was for cpuid, it now stands behind it, without a signal */
 
 #endif

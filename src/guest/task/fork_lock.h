@@ -6,6 +6,6 @@
 #include "guest/core/agent.h"
 
 /* Before the mmap() of a file, or a call that makes a process, goes home. 1: it is put off; 0: it may go. -errno */
-int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req);
 
 #endif

@@ -6,6 +6,6 @@
 #include "guest/core/agent.h"
 
 /* Handles HALT. */
-int jobctl_halt(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int jobctl_halt(struct agent *a, const uint8_t *body, size_t n);
 
 #endif

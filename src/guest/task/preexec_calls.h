@@ -6,6 +6,6 @@
 #include "preexec.h"
 
 /* 1: the call is answered, or on its way home; 0: it needs an agent; -errno. */
-int preexec_serve(struct guest_young *y, const struct seccomp_notif *req) _must_check_;
+[[nodiscard]] int preexec_serve(struct guest_young *y, const struct seccomp_notif *req);
 
 #endif

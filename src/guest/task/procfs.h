@@ -5,6 +5,6 @@
 
 #include "guest/core/agent.h"
 
-int procfs_asked(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* VIEW_ASK */
+[[nodiscard]] int procfs_asked(struct agent *a, const uint8_t *body, size_t n); /* VIEW_ASK */
 
 #endif

@@ -12,10 +12,10 @@ void agent_try_resume(struct guest_thread *g);
 /* Handles one of the stops that agent_note_stop() has noted. */
 void agent_take_stops(struct agent *a);
 /* Handles SIGNAL. */
-int agent_take_signal(struct agent *a, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int agent_take_signal(struct agent *a, const uint8_t *body, size_t n);
 /* Resumes a guest whose freeze home has given up before the image was sent. */
-int agent_cancel_freeze(struct agent *a) _must_check_;
+[[nodiscard]] int agent_cancel_freeze(struct agent *a);
 /* If the guest's filter has trapped a call, rewinds the stopped thread to that instruction. Returns 1, 0 or -errno. */
-int agent_rewind_trapped(struct guest_thread *g) _must_check_;
+[[nodiscard]] int agent_rewind_trapped(struct guest_thread *g);
 
 #endif

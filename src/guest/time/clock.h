@@ -52,11 +52,11 @@ static inline bool agent_clock_is_unread(const struct agent *a)
 
 void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */
 void agent_clock_note_read(struct agent *a); /* it has read one, which ends the watch */
-int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n) _must_check_; /* COARSE_CLOCK */
+[[nodiscard]] int agent_clock_coarse(struct agent *a, const uint8_t *body, size_t n); /* COARSE_CLOCK */
 /* Answers clock_gettime or gettimeofday; -ENOSYS when the clock is not ours to answer. */
-int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret) _must_check_;
+[[nodiscard]] int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64_t *ret);
 /* Answers time(2) within the second that home has last given for it; else -ENOSYS. */
-int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret) _must_check_;
+[[nodiscard]] int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret);
 void agent_clock_told_second(struct agent *a, int64_t second);
 
 /* Home's clock of this kind as the guest can read it now; -1: not known, or not ours. */

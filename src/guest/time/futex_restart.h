@@ -5,8 +5,8 @@
 
 #include "guest/core/threads.h"
 
-int futex_restart_stopped(struct guest_thread *g) _must_check_; /* before anybody looks at its registers */
-int futex_restart_resumes(struct guest_thread *g) _must_check_; /* just before it goes on from them, on this host */
+[[nodiscard]] int futex_restart_stopped(struct guest_thread *g); /* before anybody looks at its registers */
+[[nodiscard]] int futex_restart_resumes(struct guest_thread *g); /* just before it goes on from them, on this host */
 bool futex_restart_is_ours(const struct guest_thread *g, const struct seccomp_notif *req); /* then the host makes it */
 
 #endif

@@ -12,8 +12,8 @@ struct agent_waits {
 	int64_t ahead_ns; /* what the namespace's clock is ahead of the host's */
 };
 
-int futex_timeout_prepare(struct agent *a) _must_check_; /* before the guest is made: children go there, we do not */
-int futex_timeout_leave(const struct agent *a) _must_check_; /* afterwards: further children stay with us */
+[[nodiscard]] int futex_timeout_prepare(struct agent *a); /* before the guest is made: children go there, we do not */
+[[nodiscard]] int futex_timeout_leave(const struct agent *a); /* afterwards: further children stay with us */
 /* Is the call a wait until a point in time that this host's kernel may make as it is? */
 bool futex_timeout_native(struct guest_thread *g, unsigned nr, const uint64_t args[6]);
 bool futex_timeout_sleeps(const struct guest_thread *g); /* in any wait for a futex, with a time or without */

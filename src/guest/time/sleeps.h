@@ -5,8 +5,8 @@
 
 #include "guest/core/agent.h"
 
-int sleep_call(struct guest_thread *g,
-	       const struct seccomp_notif *req) _must_check_; /* 1: it is answered; 0: not ours */
-int sleep_stopped(struct guest_thread *g) _must_check_; /* at each stop of the thread */
+[[nodiscard]] int sleep_call(struct guest_thread *g,
+			     const struct seccomp_notif *req); /* 1: it is answered; 0: not ours */
+[[nodiscard]] int sleep_stopped(struct guest_thread *g); /* at each stop of the thread */
 
 #endif

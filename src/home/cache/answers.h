@@ -25,7 +25,7 @@ void answers_note_call(struct answers *all, const struct deputy *d); /* it has s
 void answers_look(struct answers *all, const struct shepherd *s, const struct described *file,
 		  struct answers_look *ret);
 /* Appends ANSWERS if the file is still as described. alone: nothing else was looked at since. */
-int answers_tell(struct deputy *d, const struct described *file, const struct answers_look *look,
-		 bool alone) _must_check_;
+[[nodiscard]] int answers_tell(struct deputy *d, const struct described *file, const struct answers_look *look,
+			       bool alone);
 
 #endif

@@ -11,6 +11,6 @@ void attributes_let_go(struct names *n);
 void attributes_note_call(struct names *n, const struct deputy *d, int64_t ret); /* each that the deputy has made */
 /* What the host wants with the reply to this call, valid until the next; nullptr: nothing can be told. */
 const struct wire_names *attributes_look(struct names *n, struct deputy *d);
-int attributes_wanted(struct names *n, const uint8_t *body, size_t len) _must_check_;
+[[nodiscard]] int attributes_wanted(struct names *n, const uint8_t *body, size_t len);
 
 #endif

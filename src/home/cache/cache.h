@@ -10,7 +10,7 @@ struct cache *cache_new(void); /* nullptr: out of memory */
 void cache_forget(struct shepherd *s); /* in the shepherd of a child: all is its maker's */
 void cache_let_go(struct shepherd *s); /* of all directories, which keep their file system busy */
 /* The deputy has made a call with this result, and its REPLY is next. */
-int cache_tell(struct deputy *d, int64_t ret, const struct described *file) _must_check_;
-int cache_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* NAMES_WANT */
+[[nodiscard]] int cache_tell(struct deputy *d, int64_t ret, const struct described *file);
+[[nodiscard]] int cache_wanted(struct shepherd *s, const uint8_t *body, size_t n); /* NAMES_WANT */
 
 #endif

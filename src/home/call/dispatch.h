@@ -5,10 +5,10 @@
 
 #include "home/core/deputy.h"
 
-int call_receive(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles CALL. */
+[[nodiscard]] int call_receive(struct shepherd *s, const uint8_t *body, size_t n); /* Handles CALL. */
 /* Starts a call that a stop or a question to the host has delayed. */
-int call_dispatch_again(struct deputy *d) _must_check_;
+[[nodiscard]] int call_dispatch_again(struct deputy *d);
 /* Handles UNMAPPED, and starts a call that has waited for it. */
-int call_after_unmapped(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int call_after_unmapped(struct shepherd *s, const uint8_t *body, size_t n);
 
 #endif

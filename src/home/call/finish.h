@@ -5,9 +5,9 @@
 
 #include "home/core/shepherd.h"
 
-int deputy_is_free(struct shepherd *s) _must_check_; /* Does the work that has waited for a deputy without a call. */
+[[nodiscard]] int deputy_is_free(struct shepherd *s); /* Does the work that has waited for a deputy without a call. */
 /* Sends the REPLY, unless a hook postpones it. After a posted call the deputy keeps running, so code that injects a
  * call must use deputy_stop() first. */
-int call_finish(struct deputy *d, int64_t ret) _must_check_;
+[[nodiscard]] int call_finish(struct deputy *d, int64_t ret);
 
 #endif

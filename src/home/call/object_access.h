@@ -6,6 +6,6 @@
 #include "home/core/shepherd.h"
 
 /* Handles OBJECT_ACCESS, and sends OBJECT_ACCESSED. */
-int object_access(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int object_access(struct shepherd *s, const uint8_t *body, size_t n);
 
 #endif

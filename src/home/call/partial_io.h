@@ -12,17 +12,17 @@ void partial_forget(struct deputy *d); /* Forgets the short transfer if the new 
 /* Handles a call that was interrupted for a move. Replaces its result *ret by what the guest is told. */
 void partial_cut(struct deputy *d, int64_t *ret);
 /* Continues a short transfer, if the placed call repeats one. Returns 0 if nothing is left to do. */
-int partial_take_up(struct deputy *d) _must_check_;
+[[nodiscard]] int partial_take_up(struct deputy *d);
 /* Turns *ret, the result of a piece, into that of the whole call. Returns true if partial_next() may have another
  * piece. */
 bool partial_add(struct deputy *d, int64_t *ret);
 /* Returns true if the call was interrupted for a reason that the guest must not notice. What is left of it is then
  * ready to be rerun. */
 bool partial_after(struct deputy *d, int64_t ret);
-int partial_next(struct deputy *d) _must_check_; /* Returns 1 if another piece is ready to be made. */
+[[nodiscard]] int partial_next(struct deputy *d); /* Returns 1 if another piece is ready to be made. */
 /* Handles a thread that is restored at home with these registers. Returns 1 if the thread makes the rest of its call,
  * and must remain traced. */
-int partial_resume_at_home(struct deputy *d, const struct regs *regs, uint64_t deadline) _must_check_;
+[[nodiscard]] int partial_resume_at_home(struct deputy *d, const struct regs *regs, uint64_t deadline);
 /* Handles a stop or the end of such a thread: resumes it, or detaches from it. */
 void partial_stopped(struct deputy *d);
 

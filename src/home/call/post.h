@@ -8,7 +8,7 @@
 /* Returns true if the new call may be posted. This counts the call, so ask only once for each. */
 bool mailbox_suits(struct deputy *d);
 /* Posts d->call to an attended or prepared mailbox. The deputy first closes what its guest has closed. */
-int mailbox_post(struct deputy *d) _must_check_;
+[[nodiscard]] int mailbox_post(struct deputy *d);
 /* Returns a deputy that has made its posted call, or nullptr. That deputy is idle and running, and has d->call.result.
  */
 struct deputy *mailbox_take(struct shepherd *s);
@@ -24,6 +24,6 @@ enum mailbox_stop {
 
 /* Takes a deputy away from its mailbox that has stopped during a posted call. Returns an enum mailbox_stop, or
  * -errno. */
-int mailbox_withdraw(struct deputy *d) _must_check_;
+[[nodiscard]] int mailbox_withdraw(struct deputy *d);
 
 #endif

@@ -9,8 +9,8 @@
 void restart_name_call(struct deputy *d);
 void restart_leave(struct deputy *d); /* Records the thread's restart block after the process has left home. */
 /* Sets up the timeout of a call whose buffers are placed, just before it starts. Returns 0 or -errno. */
-int restart_prepare(struct deputy *d) _must_check_;
-int restart_shorten(struct deputy *d) _must_check_; /* Gives a call that restarts the rest of its timeout. */
+[[nodiscard]] int restart_prepare(struct deputy *d);
+[[nodiscard]] int restart_shorten(struct deputy *d); /* Gives a call that restarts the rest of its timeout. */
 /* Returns true if the shepherd keeps that call's deadline, as the kernel does not. */
 bool restart_is_timed(unsigned nr);
 void restart_note_answer(struct deputy *d, int64_t ret); /* Records the result that the guest is about to get. */

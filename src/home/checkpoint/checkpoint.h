@@ -32,9 +32,9 @@ struct checkpoints {
 
 struct checkpoints *checkpoints_new(struct undo *undo); /* nullptr: out of memory */
 void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a child's */
-int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINTS */
-int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT */
-int checkpoint_turn(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* HELPER_CHECKPOINT_TURN */
+[[nodiscard]] int checkpoints_configure(struct shepherd *s, const uint8_t *body, size_t n); /* HELPER_CHECKPOINTS */
+[[nodiscard]] int checkpoint_wanted(struct shepherd *s, const uint8_t *body, size_t n); /* HELPER_CHECKPOINT */
+[[nodiscard]] int checkpoint_turn(struct shepherd *s, const uint8_t *body, size_t n); /* HELPER_CHECKPOINT_TURN */
 void checkpoints_daemon_gone(struct shepherd *s);
 bool checkpoint_is_due(const struct shepherd *s);
 void checkpoint_take(struct shepherd *s); /* STEP_CHECKPOINT */

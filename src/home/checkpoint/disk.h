@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-int disk_freeze(struct shepherd *s, struct err *e) _must_check_; /* after an error it goes on where it was */
+[[nodiscard]] int disk_freeze(struct shepherd *s, struct err *e); /* after an error it goes on where it was */
 /* The guest is ended, and this file, which is taken over, has the image. The deputies are let alone. */
 void disk_replace_host(struct shepherd *s, struct link *file);
 /* Freezes a guest that cannot stay on its host, and asks godwitd for room. Returns false if the disk does not take it.

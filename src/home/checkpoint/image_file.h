@@ -6,9 +6,9 @@
 #include "home/core/shepherd.h"
 #include "link/disk_file.h"
 
-int image_file_open(const char *directory, enum disk_share share, uint64_t bytes, struct link **ret,
-		    struct err *e) _must_check_; /* as disk_file_create() */
+[[nodiscard]] int image_file_open(const char *directory, enum disk_share share, uint64_t bytes, struct link **ret,
+				  struct err *e); /* as disk_file_create() */
 /* The host gives its image, which is read to its end whatever becomes of the file. */
-int image_file_receive(struct shepherd *s, struct link *file, struct err *e) _must_check_;
+[[nodiscard]] int image_file_receive(struct shepherd *s, struct link *file, struct err *e);
 
 #endif

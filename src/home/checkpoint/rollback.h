@@ -6,6 +6,6 @@
 #include "home/core/shepherd.h"
 
 /* In SHEPHERD_ENDS, with no other function entered. True: the process is frozen on disk, in SHEPHERD_RUNS. */
-bool rollback_try(struct shepherd *s) _must_check_;
+[[nodiscard]] bool rollback_try(struct shepherd *s);
 
 #endif

@@ -7,9 +7,9 @@
 
 void snapshot_check(struct shepherd *s); /* Polls for effects that no event reports. */
 /* Starts a checkpoint. All deputies must be stopped, and all loans returned. After an error, no checkpoint holds. */
-int snapshot_take(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int snapshot_take(struct shepherd *s, struct err *e);
 /* Restores the deputies, which are stopped with all signals blocked while no loan is out. After an error, the process
  * cannot continue. */
-int snapshot_restore(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int snapshot_restore(struct shepherd *s, struct err *e);
 
 #endif

@@ -8,8 +8,8 @@
 /* Returns true if the buffers fit without stopping the deputy for more memory. */
 bool buffers_fit(const struct deputy *d);
 /* Lays the request out in the deputy's memory. Fails with -ENOMEM if the deputy cannot have enough. */
-int buffers_place(struct deputy *d) _must_check_;
-int buffers_collect(struct deputy *d, int64_t ret) _must_check_; /* Appends what the call has written to d->answer. */
+[[nodiscard]] int buffers_place(struct deputy *d);
+[[nodiscard]] int buffers_collect(struct deputy *d, int64_t ret); /* Appends what the call has written to d->answer. */
 /* Copies the first n bytes of an argument, as the guest has sent them. Returns false if it has not sent them. */
 bool buffers_peek(const struct deputy *d, unsigned arg, void *p, size_t n);
 /* Returns a string argument as the guest has sent it, or nullptr. */
@@ -19,7 +19,7 @@ bool buffers_are_those_of(const struct deputy *d, const uint64_t args[6]);
 /* Finds the range that the running call uses at the guest's own address. Returns false if there is none. */
 bool buffers_in_place(const struct deputy *d, uint64_t *start, uint64_t *end);
 /* Finds a page of the deputy for the shepherd's own calls. The buffers of the guest's call are not touched. */
-int buffers_aside(struct deputy *d, uint64_t *ret) _must_check_;
+[[nodiscard]] int buffers_aside(struct deputy *d, uint64_t *ret);
 /* Returns true if v is exactly the scratch memory of a deputy. */
 bool buffers_is_scratch(const struct shepherd *s, const struct image_vma *v);
 bool buffers_overlap_scratch(const struct shepherd *s, uint64_t start, uint64_t end);
@@ -28,6 +28,6 @@ bool buffers_overlap_scratch(const struct shepherd *s, uint64_t start, uint64_t 
 bool buffers_scratch_is_used(const struct shepherd *s, uint64_t start, uint64_t end);
 void buffers_forget_scratch(struct shepherd *s, uint64_t start, uint64_t end);
 /* Unmaps the scratch memory. The deputy is stopped, with all signals blocked. */
-int buffers_drop(struct deputy *d) _must_check_;
+[[nodiscard]] int buffers_drop(struct deputy *d);
 
 #endif

@@ -27,13 +27,13 @@ struct orders *orders_new(void); /* Returns nullptr if memory is short. */
 int orders_connection(const struct shepherd *s); /* Returns -1 while godwitd is away. */
 bool orders_has(const struct shepherd *s, enum order_place which);
 bool orders_want_host(const struct shepherd *s); /* Returns true if the postponed order is for another host. */
-int shepherd_say(struct shepherd *s, struct buf *b) _must_check_; /* Sends the message in b, and releases b. */
+[[nodiscard]] int shepherd_say(struct shepherd *s, struct buf *b); /* Sends the message in b, and releases b. */
 /* Works like shepherd_say() for figures and traces, which must not fill the connection to a stalled daemon. Returns
  * false if the message was dropped. */
 bool shepherd_try_say(struct shepherd *s, struct buf *b);
 void shepherd_say_speed(struct shepherd *s, uint32_t mib);
 /* Reports for how long the link has been silent; 0 means that the silence is over. */
-int shepherd_say_silence(struct shepherd *s, uint64_t ns) _must_check_;
+[[nodiscard]] int shepherd_say_silence(struct shepherd *s, uint64_t ns);
 /* Returns false if godwitd cannot be told now. */
 bool shepherd_say_writes_lost(struct shepherd *s, const char *sentence);
 void shepherd_say_call(struct shepherd *s, const struct wire_call *call, uint64_t started_ns, int64_t ret,

@@ -152,7 +152,7 @@ uint64_t deputy_deadline(const struct deputy *d);
 struct regs deputy_asleep(const struct deputy *d); /* Returns registers that lead into pause(). */
 bool deputy_sleeps(const struct regs *regs); /* Returns true for such registers, as opposed to a program's. */
 /* Reads the result of the call that a signal has interrupted, and enters CALL_DONE. */
-int call_note_result(struct deputy *d) _must_check_;
+[[nodiscard]] int call_note_result(struct deputy *d);
 bool call_makes_thread(const struct wire_call *m); /* Returns true if this clone() makes a thread. */
 
 static inline bool call_waits(const struct deputy *d)

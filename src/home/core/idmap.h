@@ -10,8 +10,8 @@ bool idmap_are_ours(pid_t pid); /* Returns true if the process shares the shephe
 bool idmap_are_known(const struct shepherd *s); /* Returns false if idmap_map() would fail for lack of a map. */
 /* Replaces the ids that the shepherd sees by the process's. Returns false, and changes nothing, if they are not
  * known. */
-bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid) _must_check_;
+[[nodiscard]] bool idmap_map(const struct shepherd *s, uid_t *uid, gid_t *gid);
 /* Does the same in the text of /proc/PID/status. *text may be freed and replaced. */
-int idmap_map_status(const struct shepherd *s, char **text) _must_check_;
+[[nodiscard]] int idmap_map_status(const struct shepherd *s, char **text);
 
 #endif

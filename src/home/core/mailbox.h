@@ -23,11 +23,11 @@ uint64_t mailbox_size(const struct shepherd *s); /* Returns the size of the mapp
  * stopped. */
 bool mailbox_attended(const struct deputy *d);
 /* Gives the stopped deputy a slot for a suitable call. Returns 1, or 0 if it cannot have one. */
-int mailbox_prepare(struct deputy *d) _must_check_;
+[[nodiscard]] int mailbox_prepare(struct deputy *d);
 /* Returns the MAILBOX_BUFFER_BYTES for the buffers of a posted call. *ret_at is their address in the deputy. */
 uint8_t *mailbox_buffer(const struct deputy *d, uint64_t *ret_at);
 /* Lets a stopped deputy without a call sleep at its mailbox. Returns 1, or 0 if it has no usable slot. */
-int mailbox_send_there(struct deputy *d) _must_check_;
+[[nodiscard]] int mailbox_send_there(struct deputy *d);
 /* Records that the deputy resumes where it stopped, which may be at its mailbox. */
 void mailbox_goes_on(struct deputy *d);
 /* Returns the signals that only the posted call keeps blocked just now. */

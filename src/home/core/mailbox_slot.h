@@ -51,6 +51,6 @@ static inline bool waits_at_mailbox(const struct deputy *d)
 /* Records that the deputy may not signal the shepherd, so that its calls are injected from now on. */
 void mailbox_note_mute(struct deputy *d, int error);
 /* Resumes the stopped deputy, with its own signal mask, at the start of the mailbox code. */
-int mailbox_resume(struct deputy *d) _must_check_;
+[[nodiscard]] int mailbox_resume(struct deputy *d);
 
 #endif

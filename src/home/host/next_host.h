@@ -10,8 +10,8 @@ void next_host_forget(struct shepherd *s); /* Drops the parent's next host, in t
 
 /* Returns 0 with the link in *ret. Returns 1 if the order is to be carried out again once next_host_is_awaited() is
  * false. */
-int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
-		   struct err *e) _must_check_;
+[[nodiscard]] int next_host_link(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
+				 struct err *e);
 bool next_host_is_awaited(const struct shepherd *s);
 uint64_t next_host_order(const struct shepherd *s); /* Returns the id of the move, or 0 without a next host. */
 void next_host_drop(struct shepherd *s);

@@ -5,7 +5,7 @@
 
 #include "home/core/shepherd.h"
 
-int ping_answered(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles LINK_PONG. */
+[[nodiscard]] int ping_answered(struct shepherd *s, const uint8_t *body, size_t n); /* Handles LINK_PONG. */
 /* Sends LINK_PING, does the periodic work, and schedules the next ping. `arg` is the shepherd. */
 void ping_send(void *arg);
 

@@ -10,8 +10,8 @@ void room_evicted(struct shepherd *s,
 void room_called(struct shepherd *s); /* Handles SIGTERM from a sender that does not need the process. */
 /* Takes the guest's size from the LINK_PONG that has arrived. */
 void room_measured(struct shepherd *s, uint64_t ping_id);
-int room_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles HELPER_ROOM. */
-int room_measure(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles HELPER_MEASURE. */
+[[nodiscard]] int room_told(struct shepherd *s, const uint8_t *body, size_t n); /* Handles HELPER_ROOM. */
+[[nodiscard]] int room_measure(struct shepherd *s, const uint8_t *body, size_t n); /* Handles HELPER_MEASURE. */
 void room_daemon_gone(struct shepherd *s);
 void room_daemon_came(struct shepherd *s);
 void room_guest_freezes(struct shepherd *s); /* Forgets an eviction, as the host does at FREEZE. */

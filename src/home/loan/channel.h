@@ -91,20 +91,20 @@ static inline bool channel_writes(const struct channel *c)
 
 /* channel_offers.c */
 void offers_note_call(struct deputy *d); /* it has just come */
-int offers_make(struct deputy *d, int64_t ret) _must_check_; /* the REPLY is next */
+[[nodiscard]] int offers_make(struct deputy *d, int64_t ret); /* the REPLY is next */
 void offers_note_return(struct shepherd *s, const struct channel *c, enum loan_how how, uint64_t served);
 enum sharers_answer offers_set_is_own(struct shepherd *s, int set); /* nobody else has it, by any descriptor */
 bool call_spreads(const struct deputy *d); /* may it close or share descriptors that it does not name? */
 void offers_forget(struct channels *all);
 
 /* channels.c */
-int channel_lend(struct deputy *d, struct channel *like) _must_check_; /* 1: it is offered, and has like's stream */
-int channel_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
-int channel_taken(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_TAKEN */
-int channels_recall_writing(struct shepherd *s) _must_check_;
-int channels_before_signal(struct shepherd *s) _must_check_;
+[[nodiscard]] int channel_lend(struct deputy *d, struct channel *like); /* 1: it is offered, and has like's stream */
+[[nodiscard]] int channel_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
+[[nodiscard]] int channel_taken(struct shepherd *s, const uint8_t *body, size_t n); /* CHANNEL_TAKEN */
+[[nodiscard]] int channels_recall_writing(struct shepherd *s);
+[[nodiscard]] int channels_before_signal(struct shepherd *s);
 bool channels_any_writing(const struct shepherd *s);
-int channels_go_on(struct shepherd *s) _must_check_; /* sends what is due */
+[[nodiscard]] int channels_go_on(struct shepherd *s); /* sends what is due */
 void channels_come_back(struct shepherd *s, uint64_t ns); /* channels_go_on() is called again by then */
 /* Waits a moment for something that only another process can bring about. False: ours has ended meanwhile. */
 bool channels_stall(struct shepherd *s, int fd, short events, uint64_t since_ns);
@@ -112,45 +112,45 @@ void channel_trace(struct shepherd *s, const struct channel *c, const char *fmt,
 void channels_forget(struct shepherd *s);
 
 /* channel_reads.c */
-int channel_take(struct shepherd *s, struct channel *c, uint64_t position) _must_check_;
+[[nodiscard]] int channel_take(struct shepherd *s, struct channel *c, uint64_t position);
 void channel_pay_debt(struct shepherd *s, struct channel *c); /* all of it, before the deputy may read */
-int channel_send_bytes(struct shepherd *s, struct channel *c) _must_check_; /* if any are due */
-int channel_send_doubt(struct shepherd *s, struct channel *c) _must_check_; /* that the host has to ask for them */
+[[nodiscard]] int channel_send_bytes(struct shepherd *s, struct channel *c); /* if any are due */
+[[nodiscard]] int channel_send_doubt(struct shepherd *s, struct channel *c); /* that the host has to ask for them */
 
 /* channel_writes.c */
-int channel_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_BYTES */
-int channel_unread(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CHANNEL_UNREAD */
-int channel_send_room(struct shepherd *s, struct channel *c) _must_check_; /* if that is due */
+[[nodiscard]] int channel_written(struct shepherd *s, const uint8_t *body, size_t n); /* CHANNEL_BYTES */
+[[nodiscard]] int channel_unread(struct shepherd *s, const uint8_t *body, size_t n); /* CHANNEL_UNREAD */
+[[nodiscard]] int channel_send_room(struct shepherd *s, struct channel *c); /* if that is due */
 
 /* short_cuts.c; all take a channel without one, too */
-int short_cut_seek(struct shepherd *s, struct channel *c) _must_check_; /* a message about its bytes has come */
-int short_cut_stirred(struct shepherd *s, struct channel *c) _must_check_; /* the other shepherd has a word */
+[[nodiscard]] int short_cut_seek(struct shepherd *s, struct channel *c); /* a message about its bytes has come */
+[[nodiscard]] int short_cut_stirred(struct shepherd *s, struct channel *c); /* the other shepherd has a word */
 void short_cut_note_link(struct shepherd *s, struct channel *c); /* the agent says that it is open */
 void short_cut_lock(struct shepherd *s, struct channel *c);
 void short_cut_unlock(struct channel *c);
 void short_cut_wake(const struct channel *c);
 bool short_cut_is_met(const struct channel *c); /* the other shepherd has the ledger, and its loan goes on */
-int short_cut_other_end(const struct channel *c) _must_check_; /* under the lock: a copy of it, or -errno */
+[[nodiscard]] int short_cut_other_end(const struct channel *c); /* under the lock: a copy of it, or -errno */
 void short_cut_await_end(struct shepherd *s, struct channel *c); /* of the other loan, which is asked to end */
 const char *short_cut_node(const struct channel *c, pid_t *ret_pid); /* to which bytes go directly; "": none */
 void short_cut_end(struct shepherd *s, struct channel *c);
 void short_cut_forget(struct channel *c);
 
 /* watches.c */
-int watches_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* WATCH_ASK */
-int watches_note_call(struct deputy *d) _must_check_; /* it has just come */
-int watches_after_call(struct deputy *d, int64_t ret) _must_check_; /* the REPLY is next */
-int watch_stirred(struct shepherd *s, int fd) _must_check_;
-int watches_end(struct shepherd *s, bool tell) _must_check_; /* all */
+[[nodiscard]] int watches_asked(struct shepherd *s, const uint8_t *body, size_t n); /* WATCH_ASK */
+[[nodiscard]] int watches_note_call(struct deputy *d); /* it has just come */
+[[nodiscard]] int watches_after_call(struct deputy *d, int64_t ret); /* the REPLY is next */
+[[nodiscard]] int watch_stirred(struct shepherd *s, int fd);
+[[nodiscard]] int watches_end(struct shepherd *s, bool tell); /* all */
 void watches_forget(struct channels *all);
 
 /* stirs.c */
 enum stir_of { STIR_CHANNEL, STIR_SHORT_CUT, STIR_WATCH };
 /* Begins or renews the watch of a descriptor of ours. `which`: the id of a loan, or the guest's descriptor. */
-int stirs_watch(struct shepherd *s, int own, uint32_t events, enum stir_of of, uint32_t which) _must_check_;
+[[nodiscard]] int stirs_watch(struct shepherd *s, int own, uint32_t events, enum stir_of of, uint32_t which);
 void stirs_close(struct shepherd *s, int *own); /* ends its watch, too */
 /* The host is told of all that has stirred by now. This goes before each message from which the guest may learn. */
-int stirs_tell(struct shepherd *s) _must_check_;
+[[nodiscard]] int stirs_tell(struct shepherd *s);
 bool stirs_signal_is_due(struct shepherd *s); /* then the guest must not learn what may have followed it */
 
 #endif

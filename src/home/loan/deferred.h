@@ -12,10 +12,10 @@ struct owed_call {
 	uint32_t more[2]; /* its other arguments */
 };
 
-int deferred_add(struct shepherd *s, struct owed_call call) _must_check_; /* -ENOMEM */
+[[nodiscard]] int deferred_add(struct shepherd *s, struct owed_call call); /* -ENOMEM */
 bool deferred_names(const struct shepherd *s, int fd); /* is one of them on that descriptor? */
-int deferred_make(struct deputy *d) _must_check_; /* the deputy stands, and makes them all */
-int deferred_make_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
+[[nodiscard]] int deferred_make(struct deputy *d); /* the deputy stands, and makes them all */
+[[nodiscard]] int deferred_make_soon(struct shepherd *s); /* the same, by any deputy that is not in a call */
 /* For who has them made otherwise: which they are, and that the first n of them are made. */
 size_t deferred_list(const struct shepherd *s, const struct owed_call **ret);
 void deferred_paid(struct shepherd *s, size_t n);

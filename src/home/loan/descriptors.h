@@ -34,11 +34,11 @@ struct descriptors {
 };
 
 /* By its name in an open /proc/PID/fd, without DESCRIPTOR_PLAIN for what has a path. -errno */
-int descriptor_at(int links, const char *number, struct descriptor *ret) _must_check_;
+[[nodiscard]] int descriptor_at(int links, const char *number, struct descriptor *ret);
 struct descriptor descriptor_of(pid_t pid, int fd); /* DESCRIPTOR_OTHER if it is not open */
 /* May another process poll the set? Only if each entry is of a descriptor that is neither OTHER nor SET. */
 bool descriptor_set_is_plain(pid_t pid, int set);
-int descriptors_read(pid_t pid, struct descriptors *ret) _must_check_;
+[[nodiscard]] int descriptors_read(pid_t pid, struct descriptors *ret);
 void descriptors_release(struct descriptors *all);
 
 #endif

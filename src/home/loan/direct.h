@@ -11,12 +11,12 @@ void direct_forget(struct shepherd *s); /* closes our copies: at the end, and in
 bool direct_is_single(const struct shepherd *s, int fd); /* surely no other descriptor has that open file */
 bool direct_is_own(const struct shepherd *s, int fd); /* surely no other process has */
 /* It has made the call with this result, and its REPLY is next. 1: the descriptor is not to be lent in another way. */
-int direct_offer(struct deputy *d, int64_t ret) _must_check_;
+[[nodiscard]] int direct_offer(struct deputy *d, int64_t ret);
 void direct_broken(struct shepherd *s); /* SIGIO: somebody opens a temporary file */
 bool direct_forbids_ahead(const struct shepherd *s); /* a direct file could overtake a write that is ahead */
 bool direct_may_follow(struct shepherd *s, int fd); /* is its file of a kind that this host could take? */
 
-int direct_content(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* DIRECT_CONTENT */
-int direct_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
+[[nodiscard]] int direct_content(struct shepherd *s, const uint8_t *body, size_t n); /* DIRECT_CONTENT */
+[[nodiscard]] int direct_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
 
 #endif

@@ -117,22 +117,22 @@ static inline struct shepherd_file *lent_next(const struct shepherd *s, unsigned
 
 /* loans.c */
 bool loan_enter(struct shepherd *s, struct loan *l); /* gives it its id. False: it has no place in the table */
-int loan_grant(struct deputy *d, const struct loan *l, const struct loan_tags *t) _must_check_; /* before the REPLY */
-int loan_recall(struct shepherd *s, struct loan *l) _must_check_; /* once; goes with what is sent next */
-int loans_recall(struct shepherd *s, unsigned kinds) _must_check_;
+[[nodiscard]] int loan_grant(struct deputy *d, const struct loan *l, const struct loan_tags *t); /* before the REPLY */
+[[nodiscard]] int loan_recall(struct shepherd *s, struct loan *l); /* once; goes with what is sent next */
+[[nodiscard]] int loans_recall(struct shepherd *s, unsigned kinds);
 
 /* file.c */
 struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f); /* nullptr: it cannot be lent */
 bool files_is_lent(const struct shepherd *s, int fd); /* the deputy's position or descriptor may be out of date */
 uint32_t files_system_of(const struct shepherd *s, int fd); /* as file_systems_type() */
-int files_offer(struct deputy *d, int64_t ret) _must_check_;
-int files_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
-int file_served(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_SERVED */
+[[nodiscard]] int files_offer(struct deputy *d, int64_t ret);
+[[nodiscard]] int files_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
+[[nodiscard]] int file_served(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_SERVED */
 void files_forget(struct shepherd *s);
 void lent_give_up(struct shepherd_file *f);
 void lent_remove(struct shepherd *s, struct shepherd_file *f); /* gives it up, and frees it */
 void lent_tag_inode(struct loan_tags *t, const struct stat *st); /* so that the host may cache its content */
-int lent_set_position(struct shepherd *s, int fd, uint64_t position) _must_check_;
+[[nodiscard]] int lent_set_position(struct shepherd *s, int fd, uint64_t position);
 mode_t lent_type(const struct shepherd *s, int fd); /* its bits of S_IFMT; 0: not known */
 bool lent_is_plain(const struct shepherd *s, int fd); /* as file_system_is_plain(), without touching the file */
 bool lent_used_often(struct shepherd *s, int fd, mode_t *ret_type);
@@ -141,54 +141,55 @@ void lent_note_used(struct shepherd *s, int fd, uint64_t bytes); /* on the host 
 
 /* read.c */
 /* `like` has the descriptor, its copy, begun_at and the waiters. 1: it is lent. */
-int reads_lend(struct deputy *d, struct shepherd_file like) _must_check_;
+[[nodiscard]] int reads_lend(struct deputy *d, struct shepherd_file like);
 void reads_describe(struct shepherd *s, int fd); /* if that is lent for reading */
-int reads_offer_old(struct deputy *d, int fd) _must_check_; /* one that was not lent at its open() */
-int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
+[[nodiscard]] int reads_offer_old(struct deputy *d, int fd); /* one that was not lent at its open() */
+[[nodiscard]] int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position);
 bool reads_could_lease(const struct shepherd *s, int fd);
 void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
-int reads_before_news(struct shepherd *s) _must_check_;
+[[nodiscard]] int reads_before_news(struct shepherd *s);
 void reads_broken(struct shepherd *s); /* SIGIO */
-int file_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_ASK */
-int file_guessed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_GUESS */
+[[nodiscard]] int file_asked(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_ASK */
+[[nodiscard]] int file_guessed(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_GUESS */
 
 /* readahead.c */
-int scans_offer_written(struct deputy *d, int fd) _must_check_; /* if it is open for writing. 1: it is offered */
-int scans_offer_read(struct deputy *d, int fd, bool own_position) _must_check_; /* one that has got no lease */
+[[nodiscard]] int scans_offer_written(struct deputy *d, int fd); /* if it is open for writing. 1: it is offered */
+[[nodiscard]] int scans_offer_read(struct deputy *d, int fd, bool own_position); /* one that has got no lease */
 bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read);
 
 /* write.c */
 bool writes_have_space(int fd, uint64_t bytes); /* and DIRECT_ROOM besides, on the disk and in the file's quotas */
 bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /* nor differ from the deputy's */
 /* Of a file on tmpfs. 1: the process's control group has no memory for them. */
-int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes) _must_check_;
-int writes_offer(struct deputy *d, int fd) _must_check_;
-int writes_offer_ahead(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
-int writes_tell_position(struct deputy *d) _must_check_; /* behind a call that has succeeded */
-int writes_offer_new(struct deputy *d, int fd, uint64_t flags) _must_check_; /* at its open() */
-int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position) _must_check_;
+[[nodiscard]] int writes_make_pages(struct shepherd *s, int fd, uint64_t at, uint64_t bytes);
+[[nodiscard]] int writes_offer(struct deputy *d, int fd);
+[[nodiscard]] int writes_offer_ahead(struct deputy *d, int fd); /* 1: it is offered */
+[[nodiscard]] int writes_tell_position(struct deputy *d); /* behind a call that has succeeded */
+[[nodiscard]] int writes_offer_new(struct deputy *d, int fd, uint64_t flags); /* at its open() */
+[[nodiscard]] int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position);
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
-int files_recall_ahead(struct shepherd *s) _must_check_; /* before a REPLY: soon it may not */
-int file_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FILE_WRITE */
-int writes_close_first(struct shepherd *s) _must_check_; /* before one that others may notice */
+[[nodiscard]] int files_recall_ahead(struct shepherd *s); /* before a REPLY: soon it may not */
+[[nodiscard]] int file_written(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_WRITE */
+[[nodiscard]] int writes_close_first(struct shepherd *s); /* before one that others may notice */
 
 /* reserve.c */
 struct reserve *reserve_take(struct shepherd *s, int own); /* for one more file. nullptr: no space can be reserved */
 void reserve_release(struct shepherd *s, struct reserve *r); /* r may be nullptr */
 bool reserve_spend(struct reserve *r, uint64_t bytes); /* Frees that much on the disk. False: nothing is left. */
 /* A FILE_WRITE with that cost has been made. */
-int reserves_note_arrival(struct shepherd *s, struct shepherd_file *f, uint64_t cost) _must_check_;
-int reserves_note_trip(struct shepherd *s) _must_check_; /* A write to a lent file has not fitted the credit. */
+[[nodiscard]] int reserves_note_arrival(struct shepherd *s, struct shepherd_file *f, uint64_t cost);
+[[nodiscard]] int reserves_note_trip(struct shepherd *s); /* A write to a lent file has not fitted the credit. */
 
-int signal_loan_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t) _must_check_;
+[[nodiscard]] int signal_loan_returned(struct shepherd *s, struct loan *l, enum loan_how how,
+				       const struct loan_tags *t);
 
 /* device.c */
-int devices_offer(struct deputy *d, int fd) _must_check_; /* 1: it is offered */
+[[nodiscard]] int devices_offer(struct deputy *d, int fd); /* 1: it is offered */
 
 /* long_calls.c */
 void long_call_forget(struct shepherd *s);
-int long_called(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_CALL */
-int long_asked(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_ASK */
-int long_part(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* LONG_PART */
+[[nodiscard]] int long_called(struct shepherd *s, const uint8_t *body, size_t n); /* LONG_CALL */
+[[nodiscard]] int long_asked(struct shepherd *s, const uint8_t *body, size_t n); /* LONG_ASK */
+[[nodiscard]] int long_part(struct shepherd *s, const uint8_t *body, size_t n); /* LONG_PART */
 
 #endif

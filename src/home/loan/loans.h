@@ -13,33 +13,34 @@ struct loans *loans_new(void); /* nullptr: out of memory */
 void loans_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
 /* The agent at the other end of this link runs on that kernel; nullptr: it is to get no direct files. */
 void loans_hello(struct shepherd *s, const struct link *link, const char *boot);
-int loans_allow(struct shepherd *s, bool allowed) _must_check_; /* [files] lend; false recalls all */
-int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose) _must_check_; /* [files] direct */
+[[nodiscard]] int loans_allow(struct shepherd *s, bool allowed); /* [files] lend; false recalls all */
+[[nodiscard]] int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose); /* [files] direct */
 bool loans_are_allowed(struct shepherd *s); /* by that and by this machine; so are cached answers */
 
-int loans_note_call(struct deputy *d) _must_check_; /* it has just come */
+[[nodiscard]] int loans_note_call(struct deputy *d); /* it has just come */
 bool loans_need_stop(const struct shepherd *s); /* the next call is to be injected */
 void loans_before_call(struct deputy *d); /* it is about to be made */
-int loans_prepare_deputy(struct deputy *d) _must_check_; /* it stands, and catches up with what the host has done */
+[[nodiscard]] int loans_prepare_deputy(struct deputy *d); /* it stands, and catches up with what the host has done */
 int64_t loans_result(struct deputy *d, int64_t ret); /* of that call, with an error that a write of ours has taken */
 /* The deputy has made its call with this result, and the REPLY is next: may the host answer for anything from now on?
  * *ret_file: one that the guest is likely to ask about. */
-int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file) _must_check_;
+[[nodiscard]] int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file);
 
-int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body) _must_check_;
+[[nodiscard]] int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body);
 void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is lent */
 /* The call has found no space, and may find it at home, where none is reserved. */
 bool reserves_may_have_failed(const struct deputy *d, int64_t ret);
 void reserves_forget(struct shepherd *s); /* No file is lent any more. */
-int loans_review(struct shepherd *s) _must_check_; /* now and then; recalls go with what is sent next */
-int loans_before_event(struct shepherd *s) _must_check_; /* before the guest hears anything that it has not asked for */
-int loans_before_reply(struct shepherd *s) _must_check_; /* or anything that it has */
-int loans_before_sleep(struct shepherd *s) _must_check_; /* all messages that have come are handled */
+[[nodiscard]] int loans_review(struct shepherd *s); /* now and then; recalls go with what is sent next */
+[[nodiscard]] int
+loans_before_event(struct shepherd *s); /* before the guest hears anything that it has not asked for */
+[[nodiscard]] int loans_before_reply(struct shepherd *s); /* or anything that it has */
+[[nodiscard]] int loans_before_sleep(struct shepherd *s); /* all messages that have come are handled */
 void loans_freeze(struct shepherd *s); /* FREEZE is next, at which the host forgets what is quiet */
 void loans_say_channels(struct shepherd *s); /* to godwitd, if they have changed */
 void loans_note_new_daemon(struct shepherd *s);
 /* The process has been killed. Its host may have bytes of channels that nobody else has, until they are back. */
-int loans_recall_at_end(struct shepherd *s) _must_check_;
+[[nodiscard]] int loans_recall_at_end(struct shepherd *s);
 bool loans_are_awaited(const struct shepherd *s);
 bool loans_hold_end(const struct shepherd *s); /* may the guest still write what others can read? */
 void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ended, or its term has */

@@ -6,7 +6,7 @@
 #include "stream.h"
 
 /* Sets x->peer. -EAGAIN: nobody has accepted the connection yet, or it is closed; another error: Linux does not say. */
-int peers_find(struct stream *x) _must_check_;
+[[nodiscard]] int peers_find(struct stream *x);
 void peers_name(const struct stream *x, char *ret, size_t cap); /* its address; "" if it has none */
 
 #endif

@@ -6,10 +6,10 @@
 #include "home/core/shepherd.h"
 
 /* Sends an encoded answer, and polls briefly for the next call. */
-int call_send_answer(struct shepherd *s) _must_check_;
-int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments) _must_check_;
-int call_answer(struct deputy *d, int64_t ret) _must_check_; /* Sends a REPLY without buffers. */
+[[nodiscard]] int call_send_answer(struct shepherd *s);
+[[nodiscard]] int call_reply(struct shepherd *s, const struct wire_call *call, int64_t ret, struct wire_bytes segments);
+[[nodiscard]] int call_answer(struct deputy *d, int64_t ret); /* Sends a REPLY without buffers. */
 /* Queues what the host must know before any answer to a thread: semaphore words, and changes of what is lent. */
-int call_before_answer(struct shepherd *s, int64_t tid) _must_check_;
+[[nodiscard]] int call_before_answer(struct shepherd *s, int64_t tid);
 
 #endif

@@ -7,8 +7,9 @@
 
 void signal_loan_plan(struct deputy *d); /* its call is about to be posted: fills d->call.loan */
 void signal_loan_blocked(struct deputy *d); /* it has made that call, and the REPLY may come with a loan */
-int signal_loan_offer(struct deputy *d, int64_t ret) _must_check_; /* its call has this result, and the REPLY is next */
+[[nodiscard]] int signal_loan_offer(struct deputy *d,
+				    int64_t ret); /* its call has this result, and the REPLY is next */
 
-int signal_loan_settle(struct shepherd *s) _must_check_;
+[[nodiscard]] int signal_loan_settle(struct shepherd *s);
 
 #endif

@@ -16,7 +16,7 @@ struct temporary_return {
 };
 
 /* DIRECT_CONTENT of all of it, and the empty one that ends it. */
-int temporary_send(struct shepherd *s, uint32_t id, int fd, uint64_t size) _must_check_;
+[[nodiscard]] int temporary_send(struct shepherd *s, uint32_t id, int fd, uint64_t size);
 /* These do not return if a piece of the file is lost (core/fate.h). */
 void temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at);
 void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st, uint64_t position);

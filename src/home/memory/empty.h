@@ -8,10 +8,10 @@
 /* Drops every page that only the process has, from the address *at on. The deputy is stopped, with all signals blocked.
  * Pages stay that a call uses, or that the guest has yet to get. Returns 1 if the time is up, and *at is then where to
  * continue. */
-int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns) _must_check_;
+[[nodiscard]] int deputy_drop_memory(struct deputy *d, uint64_t *at, uint64_t until_ns);
 /* Drops all that memory at once, and makes it unreadable. The conditions of absent_prepare() apply. */
-int deputy_empty(struct deputy *d) _must_check_;
+[[nodiscard]] int deputy_empty(struct deputy *d);
 /* Makes all threads idle deputies, after STARTED. Drops their memory, unless the guest has yet to get it. */
-int deputy_make(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int deputy_make(struct shepherd *s, struct err *e);
 
 #endif

@@ -5,6 +5,6 @@
 
 #include "home/core/shepherd.h"
 
-int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* PAGE_REQUEST */
+[[nodiscard]] int file_pages_give(struct shepherd *s, const uint8_t *body, size_t n); /* PAGE_REQUEST */
 
 #endif

@@ -11,18 +11,18 @@
 struct leases *leases_new(void); /* nullptr: out of memory */
 /* On the file of the process's descriptor. -EAGAIN, -EBUSY: somebody may write it. *ret is for leases_note_file(), once
  * the file has its number in s->maps. */
-int leases_take(struct shepherd *s, int fd, bool shared, size_t *ret) _must_check_;
-int leases_note_file(struct shepherd *s, size_t lease, uint32_t file) _must_check_;
+[[nodiscard]] int leases_take(struct shepherd *s, int fd, bool shared, size_t *ret);
+[[nodiscard]] int leases_note_file(struct shepherd *s, size_t lease, uint32_t file);
 /* Makes the page of v at addr, as it was read from the deputy, what a guest is to see. */
 void leases_fit_page(const struct shepherd *s, const struct image_vma *v, uint64_t addr, uint8_t *page);
-int leases_take_all(struct shepherd *s, struct err *e) _must_check_; /* that s->maps has */
+[[nodiscard]] int leases_take_all(struct shepherd *s, struct err *e); /* that s->maps has */
 bool leases_has(const struct shepherd *s, const struct stat *st);
 void leases_drop(struct shepherd *s); /* the process is home */
 void leases_drop_unmapped(struct shepherd *s); /* those of files that s->maps no longer has */
-int leases_inherit(struct shepherd *s) _must_check_; /* we are the shepherd of a child now */
+[[nodiscard]] int leases_inherit(struct shepherd *s); /* we are the shepherd of a child now */
 bool leases_any_broken(const struct shepherd *s); /* somebody has tried to open one for writing */
 void leases_broken(struct shepherd *s); /* If one is, a guest comes home, and a process on disk gives it up. */
 /* Takes those that were given up on disk, before the process goes to a host. -EBUSY: somebody may write the file. */
-int leases_take_again(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int leases_take_again(struct shepherd *s, struct err *e);
 
 #endif

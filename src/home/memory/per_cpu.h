@@ -8,7 +8,7 @@
 struct per_cpu *per_cpu_new(void);
 void per_cpu_hello(struct shepherd *s, const struct wire_link_welcome *host);
 /* Fails if the process's mapped code may not run on that host. A shepherd checks a harmless file only once. */
-int per_cpu_check(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int per_cpu_check(struct shepherd *s, struct err *e);
 /* Returns true if the guest may not execute that file. */
 bool per_cpu_forbid(const struct shepherd *s, const char *path);
 

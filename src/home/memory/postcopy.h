@@ -7,22 +7,22 @@
 
 /* These serve an image for another host that is taken home after all. The first records what IMAGE_LATER lists. The
  * second fetches all of it, once the deputy has the image's mappings. */
-int postcopy_note(struct buf *later, const uint8_t *body, size_t n) _must_check_;
-int postcopy_fetch(struct shepherd *s, const struct buf *later, struct err *e) _must_check_;
-int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles POSTCOPY_REQUEST. */
+[[nodiscard]] int postcopy_note(struct buf *later, const uint8_t *body, size_t n);
+[[nodiscard]] int postcopy_fetch(struct shepherd *s, const struct buf *later, struct err *e);
+[[nodiscard]] int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n); /* Handles POSTCOPY_REQUEST. */
 void postcopy_done(struct shepherd *s); /* Handles POSTCOPY_DONE. */
 /* The process continues at home with its memory, or no longer needs it. So an earlier host that keeps memory may
  * end. */
 void postcopy_forget(struct shepherd *s);
 /* The host that the process has left keeps memory, too. This takes over its link. */
-int postcopy_keep_host(struct shepherd *s, struct link *from) _must_check_;
+[[nodiscard]] int postcopy_keep_host(struct shepherd *s, struct link *from);
 /* Watches the new connection of that link, if there is such a link. */
-int postcopy_watch(struct shepherd *s) _must_check_;
+[[nodiscard]] int postcopy_watch(struct shepherd *s);
 bool postcopy_check_link(struct shepherd *s); /* Returns true while that link searches for a new connection. */
 /* Prepares a return. Returns true if most of the memory is at home already, in precopy.room. */
 bool postcopy_hold(struct shepherd *s);
 void postcopy_settle(struct shepherd *s); /* Waits for the earlier host's outstanding answers, before a move. */
 /* Drops the deputy's memory as soon as a thread is free for that. It does so in parts, with calls in between. */
-int postcopy_drop(struct shepherd *s) _must_check_;
+[[nodiscard]] int postcopy_drop(struct shepherd *s);
 
 #endif

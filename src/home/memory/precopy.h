@@ -11,11 +11,11 @@ bool precopy_start(struct shepherd *s);
 /* Ends the pre-copy of a process that stays away. The deputy's memory is to be dropped. */
 void precopy_forget(struct shepherd *s);
 /* Records a file that a call of the guest has mapped. */
-int precopy_mapped(struct shepherd *s, const struct image_vma *v) _must_check_;
+[[nodiscard]] int precopy_mapped(struct shepherd *s, const struct image_vma *v);
 void precopy_make_room(struct shepherd *s); /* Maps memory for the pages, if that has waited for a free deputy. */
-int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles PRECOPY_VMAS. */
-int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles PRECOPY_PAGES. */
-int precopy_part(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles PRECOPY_PART. */
+[[nodiscard]] int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_VMAS. */
+[[nodiscard]] int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_PAGES. */
+[[nodiscard]] int precopy_part(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_PART. */
 bool precopy_is_possible(const struct shepherd *s);
 
 #endif

@@ -9,14 +9,14 @@ struct unmapped *unmapped_new(void); /* nullptr: out of memory */
 void unmapped_forget_maker(struct shepherd *s); /* we are the shepherd of a child now */
 void unmapped_forget(struct shepherd *s); /* the deputy is about to map a file, perhaps where the guest had none */
 /* Handles UNMAPPED. If a deputy's call has waited for this answer, sets *ret_waiting; the caller restarts that call. */
-int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n, struct deputy **ret_waiting) _must_check_;
+[[nodiscard]] int unmapped_told(struct shepherd *s, const uint8_t *body, size_t n, struct deputy **ret_waiting);
 /* Its call is for home if the guest still maps the file. It waits for the host to say so, and begins anew; the second
  * time it is taken home. */
-int unmapped_ask_for_call(struct deputy *d) _must_check_;
+[[nodiscard]] int unmapped_ask_for_call(struct deputy *d);
 void unmapped_ask_for_lease(
     struct shepherd *s); /* SIGIO: the process comes home if it maps what somebody would write */
 bool unmapped_needs_stop(const struct shepherd *s); /* there is work for unmapped_drop() */
-int unmapped_drop(struct deputy *d) _must_check_; /* the deputy stands, and unmaps them too */
-int unmapped_drop_soon(struct shepherd *s) _must_check_; /* the same, by any deputy that is not in a call */
+[[nodiscard]] int unmapped_drop(struct deputy *d); /* the deputy stands, and unmaps them too */
+[[nodiscard]] int unmapped_drop_soon(struct shepherd *s); /* the same, by any deputy that is not in a call */
 
 #endif

@@ -12,6 +12,6 @@ void shepherd_take_home(struct shepherd *s, unsigned reason); /* the rest of it,
 [[noreturn]] void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns);
 /* The rest of an image that nobody can use has still to be taken off the link, before RESUME. */
 void shepherd_drain_image(struct shepherd *s);
-int shepherd_refuse_frozen(const struct shepherd *s, struct err *e) _must_check_; /* a move home */
+[[nodiscard]] int shepherd_refuse_frozen(const struct shepherd *s, struct err *e); /* a move home */
 
 #endif

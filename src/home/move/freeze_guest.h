@@ -6,7 +6,7 @@
 #include "home/core/shepherd.h"
 
 /* Sends FREEZE, and does all that comes before the image: settles the call, serves what is still on its way. */
-int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e) _must_check_;
+[[nodiscard]] int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e);
 void shepherd_thaw_guest(struct shepherd *s); /* RESUME; the deputies must become idle afterwards */
 
 #endif

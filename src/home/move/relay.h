@@ -6,15 +6,15 @@
 #include "home/core/shepherd.h"
 
 /* 1: not yet; see next_host_link(). */
-int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e) _must_check_;
+[[nodiscard]] int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e);
 bool shepherd_may_stop_guest(const struct shepherd *s); /* nothing else is under way */
 /* For an image that is not to come home. After an error the guest goes on. */
-int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e) _must_check_;
+[[nodiscard]] int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e);
 void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body); /* of that image */
 /* One that a deputy has met meanwhile would bring the process home. */
 void shepherd_put_signals_back(struct shepherd *s);
 void shepherd_resume_guest(struct shepherd *s); /* behind its end */
 /* The guest has asked for home in vain, and goes on where it is. It does so after an error, too. */
-int shepherd_let_stay(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int shepherd_let_stay(struct shepherd *s, struct err *e);
 
 #endif

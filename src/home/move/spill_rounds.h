@@ -9,6 +9,6 @@ bool spill_is_due(const struct shepherd *s);
 void spill_round(struct shepherd *s); /* Runs one round, at STEP_SPILL. */
 /* Spills all pages before the guest leaves for another host or the disk, so that its image fits anywhere. Does nothing
  * for a process that does not spill. */
-int spill_all(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int spill_all(struct shepherd *s, struct err *e);
 
 #endif

@@ -11,16 +11,16 @@ struct exclusive_shm *exclusive_shm_new(void); /* Returns nullptr if memory is s
 void exclusive_shm_scan(struct shepherd *s);
 /* Checks that the frozen process's memory is still exclusive. The process may have forked, or an open() may be
  * waiting. */
-int exclusive_shm_still(struct shepherd *s, struct err *e) _must_check_;
+[[nodiscard]] int exclusive_shm_still(struct shepherd *s, struct err *e);
 /* If the process stays home for shared memory, this appends which process also has it, or which limit it exceeds. */
 void exclusive_shm_say_more(const struct shepherd *s, struct err *e);
 bool exclusive_shm_has_file(const struct shepherd *s, const struct stat *st); /* Returns true for such a file. */
 /* Returns true if the call would write such a file by its descriptor, or might pass a descriptor to others. */
 bool exclusive_shm_is_written(const struct deputy *d);
-int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles FILE_MAPPED. */
+[[nodiscard]] int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n); /* Handles FILE_MAPPED. */
 /* Asks the host for the last stores. The process has ended, perhaps by a signal, and the deputy still has its
  * mappings. */
-int exclusive_shm_ask_at_end(struct shepherd *s) _must_check_;
+[[nodiscard]] int exclusive_shm_ask_at_end(struct shepherd *s);
 bool exclusive_shm_is_awaited(const struct shepherd *s); /* The host may have stores that the files lack. */
 void exclusive_shm_watch(struct shepherd *s); /* Answers opens from the event loop. */
 /* Answers opens while the event loop does not run. Those that have waited too long are refused. */

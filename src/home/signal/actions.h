@@ -10,6 +10,6 @@ bool actions_are_wanted(const struct deputy *d); /* with the answer to its call 
 /* What the deputy asks in the i-th row of its mailbox behind such a call. */
 struct mailbox_row actions_question(const struct deputy *d, unsigned i);
 /* The deputy has made all that was posted, and the REPLY is next. */
-int actions_tell(struct deputy *d) _must_check_;
+[[nodiscard]] int actions_tell(struct deputy *d);
 
 #endif

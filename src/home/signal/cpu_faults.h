@@ -5,6 +5,6 @@
 
 #include "home/core/shepherd.h"
 
-int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* GUEST_FAULT */
+[[nodiscard]] int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n); /* GUEST_FAULT */
 
 #endif

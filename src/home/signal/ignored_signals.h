@@ -7,10 +7,10 @@
 
 struct ignored *ignored_new(void); /* nullptr: out of memory */
 void ignored_forget(struct shepherd *s); /* which they are may have changed */
-int ignored_enter(struct deputy *d) _must_check_; /* the deputy stands at the entry of its call, or before */
+[[nodiscard]] int ignored_enter(struct deputy *d); /* the deputy stands at the entry of its call, or before */
 /* The signals that its call is to block besides, as ignored_enter() would. */
-int ignored_during(struct deputy *d, uint64_t *ret) _must_check_;
-int ignored_block(struct deputy *d) _must_check_; /* any traced thread, before a call */
+[[nodiscard]] int ignored_during(struct deputy *d, uint64_t *ret);
+[[nodiscard]] int ignored_block(struct deputy *d); /* any traced thread, before a call */
 /* What waits for the thread, which stands: 0 nothing, 1 only such signals, -1 others. */
 int ignored_waiting(struct deputy *d);
 bool ignored_surely(struct deputy *d, int sig); /* it is such a one; false also where that is not known at once */
@@ -18,7 +18,7 @@ void ignored_count(struct deputy *d); /* one has stopped it; a flood costs nothi
 bool ignored_came(struct deputy *d, int sig); /* it has waited for this one, and got it only because it is traced */
 /* Before each call. True: it changes the action of such a signal, and one waits that the kernel would have dropped. */
 bool ignored_needs_drop(struct deputy *by);
-int ignored_drop(struct deputy *by) _must_check_; /* after that, once it stands */
-int ignored_changed(struct deputy *by) _must_check_; /* its rt_sigaction() has been made */
+[[nodiscard]] int ignored_drop(struct deputy *by); /* after that, once it stands */
+[[nodiscard]] int ignored_changed(struct deputy *by); /* its rt_sigaction() has been made */
 
 #endif

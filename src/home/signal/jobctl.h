@@ -8,13 +8,13 @@
 /* The host has the process by an image that says so: stopped, or running. */
 void jobctl_begin(struct shepherd *s, bool stopped);
 /* What the deputies' stops have said of job control is told to the host, if it is news. */
-int jobctl_tell(struct shepherd *s) _must_check_;
+[[nodiscard]] int jobctl_tell(struct shepherd *s);
 /* The host has the process by an image, which may be older than the last stop or SIGCONT. */
-int jobctl_tell_again(struct shepherd *s) _must_check_;
+[[nodiscard]] int jobctl_tell_again(struct shepherd *s);
 /* From any stop: the process may be stopped by job control. 1: it is, and the deputy waits for its continuation, with
  * its own mask; 0: it is not, and the deputy stands. */
-int jobctl_wait(struct deputy *d) _must_check_;
-int jobctl_ended(struct deputy *d) _must_check_; /* it has waited, and stands: SIGCONT has come */
+[[nodiscard]] int jobctl_wait(struct deputy *d);
+[[nodiscard]] int jobctl_ended(struct deputy *d); /* it has waited, and stands: SIGCONT has come */
 void jobctl_wake(struct shepherd *s); /* before the loop sleeps: idle deputies that the guest waits for are stopped */
 
 #endif

@@ -30,7 +30,7 @@ bool signal_loan_is_out(const struct shepherd *s);
  * signal_loan_settle() before it returns, unless it has posted a call. */
 bool signal_loan_lingers(const struct shepherd *s);
 /* Unblocks those signals in a deputy that has just been stopped. */
-int signal_loan_unblock(struct deputy *d) _must_check_;
+[[nodiscard]] int signal_loan_unblock(struct deputy *d);
 /* Doubles the credit that the next loan needs, because this one has delayed a signal or was not safe. */
 void signal_loan_back_off(struct signal_loan *l);
 

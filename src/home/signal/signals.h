@@ -22,7 +22,7 @@ enum arrival {
  * They cannot be called directly: they stop deputies, and so lie above this layer. */
 struct signals *signals_new(int (*before_event)(struct shepherd *s));
 struct deputy_signals *signals_new_thread(void);
-int signals_before_event(struct shepherd *s) _must_check_; /* Calls that function. */
+[[nodiscard]] int signals_before_event(struct shepherd *s); /* Calls that function. */
 
 enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a signal */
 /* The signal that the thread has taken and that is about to end the process, or to stop it. Else 0. */
@@ -37,18 +37,18 @@ bool signals_is_ours(const siginfo_t *info); /* sent by this shepherd, to pass o
 bool signals_may_hand_over(const struct deputy *d); /* the guest runs, and is to go on doing so */
 /* The deputy stands before a signal that has a handler, and facts tell its masks: 0 handed over, it stands with the
  * handler's mask; 1: home's to do. */
-int signals_hand_over(struct deputy *d) _must_check_;
+[[nodiscard]] int signals_hand_over(struct deputy *d);
 /* For both, the deputy stands with all signals blocked. The second is for one that is held, and is to come anew. */
-int signals_queue_anew(struct deputy *d, const siginfo_t *info, bool without_handler) _must_check_;
-int signals_put_back(struct deputy *d) _must_check_;
+[[nodiscard]] int signals_queue_anew(struct deputy *d, const siginfo_t *info, bool without_handler);
+[[nodiscard]] int signals_put_back(struct deputy *d);
 /* The same, but home is on its way or wanted: notes how the handler begins there. 1: by a frame of ours.
  */
-int signals_hold(struct deputy *d) _must_check_;
+[[nodiscard]] int signals_hold(struct deputy *d);
 /* The thread is whole at home, and masked: the handler of the held signal begins in *regs. 1: not by a frame of ours.
  */
-int signals_begin_at_home(struct deputy *d, struct regs *regs) _must_check_;
+[[nodiscard]] int signals_begin_at_home(struct deputy *d, struct regs *regs);
 /* The deputy stands: takes the signals that wait for it, all that can be handed over. Then it stands again. */
-int signals_let_in(struct deputy *d) _must_check_;
+[[nodiscard]] int signals_let_in(struct deputy *d);
 /* Its call gets this answer. A call that signals keep from being made brings the process home. */
 void signals_note_answer(struct deputy *d, int64_t ret);
 bool signals_await_retry(const struct deputy *d); /* its next call should be the one that was refused */
@@ -56,11 +56,11 @@ bool signals_take_retry(struct deputy *d); /* its call has just come. Is it that
 bool signals_meet_call(const struct deputy *d); /* it sets the action of a signal that another thread is taking */
 void signals_note_fault(struct deputy *d, const siginfo_t *info, bool refused); /* as signals_note_answer() */
 /* Restores the mask for the deputy's CALL of rt_sigreturn(). The caller then finishes that call with result 0. */
-int signals_return(struct deputy *d) _must_check_;
-int signals_failed(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* SIGNAL_FAILED */
-int signals_set_action(struct deputy *d, int sig, struct sigframe_action action) _must_check_; /* it stands, masked */
+[[nodiscard]] int signals_return(struct deputy *d);
+[[nodiscard]] int signals_failed(struct shepherd *s, const uint8_t *body, size_t n); /* SIGNAL_FAILED */
+[[nodiscard]] int signals_set_action(struct deputy *d, int sig, struct sigframe_action action); /* it stands, masked */
 /* It stands. Sets the action again that the signal has: the kernel then drops those that wait, if it is ignored. */
-int signals_repeat_action(struct deputy *d, int sig) _must_check_;
+[[nodiscard]] int signals_repeat_action(struct deputy *d, int sig);
 void signals_forget_stack(struct deputy *d); /* it calls sigaltstack(2) */
 void signals_forget_action(struct shepherd *s, uint64_t sig);
 void signals_forget_actions(struct shepherd *s);

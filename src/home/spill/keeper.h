@@ -20,9 +20,9 @@
 
 /* The shepherd's side. A range lies within one segment. After an error the keeper is of no use; it ends with its
  * socket. */
-int keeper_start(pid_t *ret_pid) _must_check_; /* returns the socket */
-int keeper_put(int sock, uint64_t at, const void *p, size_t n) _must_check_;
-int keeper_get(int sock, uint64_t at, void *p, size_t n) _must_check_;
-int keeper_drop(int sock, uint64_t at) _must_check_; /* that segment */
+[[nodiscard]] int keeper_start(pid_t *ret_pid); /* returns the socket */
+[[nodiscard]] int keeper_put(int sock, uint64_t at, const void *p, size_t n);
+[[nodiscard]] int keeper_get(int sock, uint64_t at, void *p, size_t n);
+[[nodiscard]] int keeper_drop(int sock, uint64_t at); /* that segment */
 
 #endif

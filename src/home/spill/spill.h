@@ -25,11 +25,11 @@ void spill_forget(struct shepherd *s); /* Drops the store, for a new loop, which
 bool spill_is_wanted(struct shepherd *s); /* Handles a host that is short of memory. Returns true if a round follows. */
 bool spill_forbids_postcopy(const struct shepherd *s);
 /* Fails if the process does not fit at home. */
-int spill_refuse_home(const struct shepherd *s, struct err *e) _must_check_;
-int spill_bring_home(struct shepherd *s, const struct missing *absent,
-		     struct err *e) _must_check_; /* Writes the spilled pages into the deputy. */
-int spill_give(struct shepherd *s, const struct wire_postcopy_request *m) _must_check_;
-int spill_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles SPILL_STATE. */
-int spill_order_keeper(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* Handles HELPER_KEEPER. */
+[[nodiscard]] int spill_refuse_home(const struct shepherd *s, struct err *e);
+[[nodiscard]] int spill_bring_home(struct shepherd *s, const struct missing *absent,
+				   struct err *e); /* Writes the spilled pages into the deputy. */
+[[nodiscard]] int spill_give(struct shepherd *s, const struct wire_postcopy_request *m);
+[[nodiscard]] int spill_told(struct shepherd *s, const uint8_t *body, size_t n); /* Handles SPILL_STATE. */
+[[nodiscard]] int spill_order_keeper(struct shepherd *s, const uint8_t *body, size_t n); /* Handles HELPER_KEEPER. */
 
 #endif

@@ -28,10 +28,10 @@ struct store {
 struct store *store_new(struct disk_file *file); /* takes over the file. nullptr: out of memory */
 void store_free(struct store *s); /* its keepers end */
 /* These transfer whole pages. */
-int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n) _must_check_;
-int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n) _must_check_;
+[[nodiscard]] int store_write(struct store *s, uint64_t at, const uint8_t *p, size_t n);
+[[nodiscard]] int store_read(struct store *s, uint64_t at, uint8_t *p, size_t n);
 void store_trim(struct store *s, uint64_t size);
-int store_order_keeper(struct store *s, pid_t pid, uint64_t most) _must_check_; /* as in HELPER_KEEPER */
+[[nodiscard]] int store_order_keeper(struct store *s, pid_t pid, uint64_t most); /* as in HELPER_KEEPER */
 bool store_spread(struct store *s, uint8_t *buffer,
 		  size_t room); /* copies one segment to a keeper. False: none is due */
 

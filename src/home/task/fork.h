@@ -31,12 +31,12 @@ void fork_forget(struct shepherd *s, struct shepherd_child **p);
 /* Gives the child, which stands with all its signals blocked, a shepherd of its own. *of: whose scratch memory and idle
  * registers it has. What its link needs is in s->forked. Returns in the old one only; -errno: it is as it was, or has
  * been killed. */
-int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c) _must_check_;
+[[nodiscard]] int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct shepherd_child *c);
 
 bool fork_permitted(uint64_t flags); /* those of a CALL for a new process */
-int fork_process(struct deputy *d)
-    _must_check_; /* the deputy stands: makes the process, and answers, or it is home's */
-int fork_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FORK_END */
-int fork_released(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* FORK_RELEASED */
+[[nodiscard]] int
+fork_process(struct deputy *d); /* the deputy stands: makes the process, and answers, or it is home's */
+[[nodiscard]] int fork_end(struct shepherd *s, const uint8_t *body, size_t n); /* FORK_END */
+[[nodiscard]] int fork_released(struct shepherd *s, const uint8_t *body, size_t n); /* FORK_RELEASED */
 
 #endif

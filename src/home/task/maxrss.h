@@ -9,14 +9,14 @@ struct maxrss *maxrss_new(void); /* nullptr: out of memory */
 void maxrss_forget(struct shepherd *s); /* in the shepherd of a child */
 void maxrss_moved_on(struct shepherd *s); /* from one host to another */
 bool maxrss_host_lacks(const struct shepherd *s); /* neither the present host nor home may know its peak */
-int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* GUEST_PEAK */
+[[nodiscard]] int maxrss_told(struct shepherd *s, const uint8_t *body, size_t n); /* GUEST_PEAK */
 /* Before the process ends, aborts, executes a program, is home, or asks on another host: has the kernel know it.
  * The deputy stands; its registers are changed.
  * What cannot be had for it is let be: only the figure is lower then. -errno: the deputy cannot be driven. */
-int maxrss_count(struct deputy *d) _must_check_;
+[[nodiscard]] int maxrss_count(struct deputy *d);
 /* The same for any task that stands, up to so many bytes. */
-int maxrss_raise(struct tracee *t, uint64_t peak) _must_check_;
+[[nodiscard]] int maxrss_raise(struct tracee *t, uint64_t peak);
 void maxrss_look(struct shepherd *s); /* the host has answered LINK_PING: has it grown by enough to be counted? */
-int maxrss_count_soon(struct shepherd *s) _must_check_; /* if so, by a deputy that is free, or as soon as one is */
+[[nodiscard]] int maxrss_count_soon(struct shepherd *s); /* if so, by a deputy that is free, or as soon as one is */
 
 #endif

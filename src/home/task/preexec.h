@@ -10,19 +10,19 @@
 
 /* The child stands at its birth, traced by us, in s->children. 1: it is ours to look after, and the host has been told;
  * 0: the host does not know such. */
-int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c) _must_check_;
+[[nodiscard]] int preexec_begin(struct deputy *maker, const struct tracee *t, struct shepherd_child *c);
 void preexec_release(struct shepherd_child *c); /* forgets it; the process stays as it is */
 void preexec_kill(struct shepherd_child *c); /* the host could not make it: nothing of it is left but the zombie */
 
-int preexec_call(struct shepherd *s, const struct wire_call *m) _must_check_; /* -EPROTO: there is none of that id */
+[[nodiscard]] int preexec_call(struct shepherd *s, const struct wire_call *m); /* -EPROTO: there is none of that id */
 int preexec_look(struct shepherd *s); /* one of them may have stopped or ended, or have a signal */
-int preexec_grows(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GROWS */
-int preexec_gone(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_GONE */
-int preexec_peak(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_PEAK */
-int preexec_masks(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_MASK */
-int preexec_action(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* YOUNG_ACTION */
-int preexec_call_at_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_; /* CALL, meanwhile */
+[[nodiscard]] int preexec_grows(struct shepherd *s, const uint8_t *body, size_t n); /* YOUNG_GROWS */
+[[nodiscard]] int preexec_gone(struct shepherd *s, const uint8_t *body, size_t n); /* YOUNG_GONE */
+[[nodiscard]] int preexec_peak(struct shepherd *s, const uint8_t *body, size_t n); /* YOUNG_PEAK */
+[[nodiscard]] int preexec_masks(struct shepherd *s, const uint8_t *body, size_t n); /* YOUNG_MASK */
+[[nodiscard]] int preexec_action(struct shepherd *s, const uint8_t *body, size_t n); /* YOUNG_ACTION */
+[[nodiscard]] int preexec_call_at_end(struct shepherd *s, const uint8_t *body, size_t n); /* CALL, meanwhile */
 /* Queues YOUNG_WANTED for every young child, so that each gets helpers of its own. */
-int preexec_ask_all_to_grow(struct shepherd *s) _must_check_;
+[[nodiscard]] int preexec_ask_all_to_grow(struct shepherd *s);
 
 #endif

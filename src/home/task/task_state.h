@@ -5,7 +5,7 @@
 
 #include "home/core/deputy.h"
 
-int task_state_listen(void) _must_check_; /* a descriptor that is readable when task_state_take() is due; -errno */
+[[nodiscard]] int task_state_listen(void); /* a descriptor that is readable when task_state_take() is due; -errno */
 bool task_state_known(pid_t about); /* has the thread a shepherd of our user, who can be asked? */
 /* Asks on behalf of the call that d is at. False: the thread is at home, or is another user's. */
 bool task_state_ask(const struct deputy *d, pid_t about);

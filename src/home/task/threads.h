@@ -10,11 +10,11 @@ struct deputy *threads_add(struct shepherd *s, pid_t tid); /* nullptr: out of me
 void threads_remove(struct deputy *d); /* frees it */
 void threads_clear(struct shepherd *s);
 /* The deputy stands: it makes a thread, or ends, as its CALL says, and answers it. */
-int thread_create(struct deputy *d) _must_check_;
-int thread_exit(struct deputy *d, int64_t status) _must_check_;
+[[nodiscard]] int thread_create(struct deputy *d);
+[[nodiscard]] int thread_exit(struct deputy *d, int64_t status);
 /* THREAD_BORN: it is on the host; THREAD_END: it did not come to be there. */
-int thread_born(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
-int thread_end(struct shepherd *s, const uint8_t *body, size_t n) _must_check_;
+[[nodiscard]] int thread_born(struct shepherd *s, const uint8_t *body, size_t n);
+[[nodiscard]] int thread_end(struct shepherd *s, const uint8_t *body, size_t n);
 
 /* The file of /proc that a thread's call reads, if it is one that tells of the process. */
 struct deputy_view {

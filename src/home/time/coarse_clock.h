@@ -6,7 +6,7 @@
 #include "home/core/shepherd.h"
 
 struct coarse *coarse_clock_new(void); /* nullptr: out of memory */
-int coarse_clock_tell(struct shepherd *s, const struct wire_call *call) _must_check_; /* before the call's REPLY */
+[[nodiscard]] int coarse_clock_tell(struct shepherd *s, const struct wire_call *call); /* before the call's REPLY */
 void coarse_clock_catch_up(const struct shepherd *s); /* before a guest that has stopped goes on elsewhere */
 
 #endif

@@ -38,7 +38,7 @@ void heartbeat_soon(struct shepherd *s);
 uint64_t heartbeat_at_once(struct shepherd *s); /* Makes the next LINK_PING due now, and returns its id. */
 void heartbeat_end(struct shepherd *s); /* Stops the heartbeat of a process that no longer has a host. */
 void heartbeat_forget(struct shepherd *s); /* Drops the parent's timers, in the shepherd of a child. */
-int heartbeat_configure(struct shepherd *s, const struct wire_helper_settings *m) _must_check_;
+[[nodiscard]] int heartbeat_configure(struct shepherd *s, const struct wire_helper_settings *m);
 /* Queues LINK_PATIENCE, which goes with the next message. Returns 0 or -errno. */
 int heartbeat_say_patience(struct shepherd *s, struct link *to);
 /* Records that the shepherd waits for the host outside the loop, which does not count as a stall. */

@@ -10,7 +10,7 @@ void shepherd_kill_guest(struct link *link); /* Sends KILL, and waits a second a
 bool shepherd_receive(struct shepherd *s, struct wire_header *h, const uint8_t **body);
 /* These three are for a host that has something the process cannot do without. They wait until the patience runs out
  * and the host is lost, or until a signal ends the process. */
-int shepherd_send(struct shepherd *s) _must_check_; /* Always returns 0. */
+[[nodiscard]] int shepherd_send(struct shepherd *s); /* Always returns 0. */
 void shepherd_send_to(struct shepherd *s, struct link *to);
 void shepherd_recv_from(struct shepherd *s, struct link *from, struct wire_header *h, const uint8_t **body);
 /* Gives up the process, because an earlier host that still had some of its memory is lost. */

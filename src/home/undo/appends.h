@@ -12,7 +12,7 @@ void appends_before(struct shepherd *s, int fd, struct undo_descriptor *x, int64
 void appends_after(struct shepherd *s, int fd, struct undo_descriptor *x, int64_t at, uint64_t bytes);
 void appends_check(struct shepherd *s); /* Checks for other readers and writers. */
 /* Truncates all these files. A reader or writer that has appeared meanwhile is an effect. */
-int appends_take_back(struct shepherd *s) _must_check_;
+[[nodiscard]] int appends_take_back(struct shepherd *s);
 /* Returns the position that x must have afterwards, or -1 if it keeps its position because its output stays. */
 int64_t appends_position(const struct shepherd *s, const struct undo_descriptor *x);
 void appends_end(struct shepherd *s); /* Removes all watches, as the checkpoint no longer holds. */

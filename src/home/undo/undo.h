@@ -94,7 +94,7 @@ void undo_check_mappings(struct shepherd *s); /* Checks the deputy's mappings af
 /* Records the signal masks of the deputies, which are stopped with all signals blocked. */
 void undo_note_masks(struct shepherd *s);
 /* Gives the stopped deputies those masks again, and blocks `besides`. */
-int undo_set_masks(struct shepherd *s, uint64_t besides) _must_check_;
+[[nodiscard]] int undo_set_masks(struct shepherd *s, uint64_t besides);
 
 static inline bool undo_is_idle(const struct shepherd *s)
 {
@@ -126,6 +126,6 @@ struct undo_descriptor undo_describe(const struct shepherd *s, int fd);
 /* Frees the journal and returns to UNDO_IDLE, without calling `ended`. */
 void undo_release(struct shepherd *s);
 /* Reads the deputy's mappings, and numbers their files as in s->maps. */
-int undo_read_mappings(const struct shepherd *s, struct image_maps *ret) _must_check_;
+[[nodiscard]] int undo_read_mappings(const struct shepherd *s, struct image_maps *ret);
 
 #endif

@@ -14,11 +14,11 @@
 bool binding_may_differ(const struct cpu_layout *here, const struct cpu_layout *home); /* here has more sets */
 /* For a thread that leaves: takes the sets that `home` lacks out of the areas near the top of its stack. Such an area
  * may be left over from a finished call, so only its header changes. Memory that cannot be read is passed over. */
-int binding_narrow(const struct regs *regs, const struct cpu_layout *home,
-		   const struct sigframe_memory *mem) _must_check_;
+[[nodiscard]] int binding_narrow(const struct regs *regs, const struct cpu_layout *home,
+				 const struct sigframe_memory *mem);
 /* For a thread whose instruction has failed. 1: it restores an area with sets of MPX, which `here` lacks; they are
  * gone now, and it may try again. 0: it has failed for another reason. */
-int binding_drop_mpx(const struct regs *regs, const struct cpu_layout *here,
-		     const struct sigframe_memory *mem) _must_check_;
+[[nodiscard]] int binding_drop_mpx(const struct regs *regs, const struct cpu_layout *here,
+				   const struct sigframe_memory *mem);
 
 #endif

@@ -14,7 +14,7 @@ struct helper;
 struct node;
 struct tracked;
 
-int policy_open(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int policy_open(struct node *n, struct err *e);
 /* Steps the policy. An admission or a placement is given back; other actions are carried out when the present callback
  * of the loop has returned. */
 struct policy_verdict {

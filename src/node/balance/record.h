@@ -9,7 +9,7 @@
 
 struct node;
 
-int record_open(struct node *n, struct err *e) _must_check_; /* where --record says; while it is still root */
+[[nodiscard]] int record_open(struct node *n, struct err *e); /* where --record says; while it is still root */
 void record_close(struct node *n);
 void record_start(struct node *n, const struct policy_limits *limits, const struct policy_config *config,
 		  uint64_t now_ns);

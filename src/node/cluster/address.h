@@ -30,10 +30,10 @@ bool address_is_name(const char *address); /* not numeric */
 bool address_is_loopback(const char *address);
 /* The numeric text of an IPv4 or IPv6 address; an IPv4 address in IPv6 form becomes IPv4. -EAFNOSUPPORT: none of both,
  * or one that holds for a single cable only (fe80::). */
-int address_text(const struct sockaddr_storage *sa, char ret[ADDRESS_MAX]) _must_check_;
-int address_bound(int fd, char ret[ADDRESS_MAX]) _must_check_; /* this end of a connected socket; -errno */
+[[nodiscard]] int address_text(const struct sockaddr_storage *sa, char ret[ADDRESS_MAX]);
+[[nodiscard]] int address_bound(int fd, char ret[ADDRESS_MAX]); /* this end of a connected socket; -errno */
 /* The same, but of several addresses by which the other end is reached one that lasts. */
-int address_towards(int fd, char ret[ADDRESS_MAX]) _must_check_;
+[[nodiscard]] int address_towards(int fd, char ret[ADDRESS_MAX]);
 
 /* One that others could reach; "127.0.0.1" when there is none. */
 void address_find(char ret[ADDRESS_MAX]);
@@ -46,7 +46,8 @@ struct address_wish {
 
 /* Reads what a person typed: a name, an IPv4 address, or an IPv6 address with or without brackets. -EINVAL with e: no
  * other node could reach this one there. found: what the name ret->given leads to; without it, a name gives -EAGAIN. */
-int address_read(const char *typed, const struct addrinfo *found, struct address_wish *ret, struct err *e) _must_check_;
+[[nodiscard]] int address_read(const char *typed, const struct addrinfo *found, struct address_wish *ret,
+			       struct err *e);
 
 /* The address that the configuration says; nullptr: none. */
 const char *address_configured(const struct node *n);
@@ -57,6 +58,6 @@ void address_take(struct node *n, const struct address_wish *w); /* the same aft
 /* Each second: when the machine speaks to others from another address, that is taken and everybody is told. */
 void address_second(struct node *n);
 /* The node has that one from now on, or with an empty wish the one that is found; everybody is told. */
-int address_change(struct node *n, const struct address_wish *w, struct err *e) _must_check_;
+[[nodiscard]] int address_change(struct node *n, const struct address_wish *w, struct err *e);
 
 #endif

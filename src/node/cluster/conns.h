@@ -51,16 +51,16 @@ struct conn *conn_new(struct node *n, int fd, enum conn_state state,
 		      uint32_t events); /* takes fd; nullptr: no memory */
 /* Begins to connect to an address or a name, and waits for nothing. nullptr: e says why. */
 struct conn *conn_dial(struct node *n, const char *address, uint16_t port, struct err *e);
-int conn_replace_socket(struct conn *c, int fd, struct err *e) _must_check_; /* before TLS; takes fd */
+[[nodiscard]] int conn_replace_socket(struct conn *c, int fd, struct err *e); /* before TLS; takes fd */
 void conn_free(struct conn *c);
 void conn_fail(struct conn *c, const struct err *e); /* ends it and reports why */
-int conn_prolong(struct conn *c, uint64_t ns, struct err *e) _must_check_; /* it ends so long from now */
+[[nodiscard]] int conn_prolong(struct conn *c, uint64_t ns, struct err *e); /* it ends so long from now */
 /* Connects to a member at that address, whichever it is; req is answered. */
 void conn_meet(struct node *n, struct request *req, const char *address, uint16_t port);
 void conn_has_met(struct conn *c, const struct err *e); /* tells who waits for it; e: nullptr when it is c->peer */
-int conn_flush(struct conn *c, struct err *e) _must_check_;
+[[nodiscard]] int conn_flush(struct conn *c, struct err *e);
 bool conn_alive(const struct node *n, const struct conn *c);
-int conn_begin_client(struct conn *c, uint8_t kind, uint64_t id, struct err *e) _must_check_;
+[[nodiscard]] int conn_begin_client(struct conn *c, uint8_t kind, uint64_t id, struct err *e);
 /* Sentences; they return e->code. */
 int conn_other_version(const struct node *n, const char *name, unsigned theirs, struct err *e);
 int conn_other_key(const char *name, struct err *e);
@@ -69,19 +69,19 @@ int conn_other_key(const char *name, struct err *e);
 /* Notes why a peer cannot be used, and tells everyone who waited for it. */
 void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e);
 /* A message of a peer, or its greeting, which makes the connection one of a peer. */
-int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
+[[nodiscard]] int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e);
 
 /* join.c; steps of a connection of kind J */
-int join_accept(struct conn *c, struct err *e) _must_check_; /* member: the preamble has come */
-int join_begin(struct conn *c, struct err *e) _must_check_; /* joiner: the preamble was sent */
-int join_greet(struct conn *c, struct err *e) _must_check_; /* the handshake is done */
-int join_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
+[[nodiscard]] int join_accept(struct conn *c, struct err *e); /* member: the preamble has come */
+[[nodiscard]] int join_begin(struct conn *c, struct err *e); /* joiner: the preamble was sent */
+[[nodiscard]] int join_greet(struct conn *c, struct err *e); /* the handshake is done */
+[[nodiscard]] int join_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e);
 void join_conn_failed(struct conn *c, const struct err *e);
 void join_conn_freed(struct conn *c); /* with the daemon, or the port */
 
 /* clients.c; steps of a connection of kind C */
-int client_accept(struct conn *c, struct err *e) _must_check_; /* the preamble has come */
-int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e) _must_check_;
+[[nodiscard]] int client_accept(struct conn *c, struct err *e); /* the preamble has come */
+[[nodiscard]] int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e);
 void client_conn_freed(struct conn *c);
 
 #endif

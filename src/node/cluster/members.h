@@ -32,21 +32,21 @@ enum member_state { /* what is higher replaces what is lower; the numbers are th
 
 struct members;
 
-int members_load(struct node *n, struct err *e) _must_check_; /* when it has its keys; -ENOMEM */
+[[nodiscard]] int members_load(struct node *n, struct err *e); /* when it has its keys; -ENOMEM */
 void members_free(struct node *n);
 void members_forget(struct node *n); /* the file, too */
 void members_second(struct node *n);
 
 /* May the holder of this key be a node of that name here? 0; or, with e, -EKEYREJECTED: it was removed,
  * -ENOKEY: nobody has vouched for it. */
-int members_admit(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
-		  struct err *e) _must_check_;
+[[nodiscard]] int members_admit(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
+				struct err *e);
 /* It has joined with a token of this node, or is this node with a new key; other keys of that name count no more. */
 void members_join(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE]);
 void members_note(struct node *n, const char *name, const uint8_t key[static KEYS_PUBLIC_SIZE],
 		  enum member_state state);
 /* Every key of that name is worth nothing from now on. -ENOENT: none is known, but the list decides from now on. */
-int members_remove(struct node *n, const char *name, struct err *e) _must_check_;
+[[nodiscard]] int members_remove(struct node *n, const char *name, struct err *e);
 /* Ends the process of a helper whose other node was removed. */
 void members_check_helper(struct helper *h);
 /* It has reached a host: ends it if that node was removed meanwhile. */

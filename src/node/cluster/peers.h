@@ -43,7 +43,7 @@ struct peer {
 	struct doctor_offer offer;
 };
 
-int peers_listen(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int peers_listen(struct node *n, struct err *e);
 void peers_close(struct node *n);
 void peers_step(struct node *n); /* once a second: pings, dead connections, forgotten nodes */
 void peers_new_address(struct node *n); /* connections from the old one are closed and made anew */
@@ -52,7 +52,7 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
 /* Sends one frame (nullptr: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
  * messages with it and is reported, later and from the loop, to moves_peer_lost() and offers_peer_lost(). -errno with e
  * when it is hopeless at once. */
-int peer_send(struct peer *p, const struct buf *frame, struct err *e) _must_check_;
+[[nodiscard]] int peer_send(struct peer *p, const struct buf *frame, struct err *e);
 bool peer_connected(const struct peer *p);
 uint64_t peer_trip_ns(const struct peer *p); /* the network's shortest round trip lately; 0: not known */
 void peer_ping(struct peer *p); /* connects if need be, whatever the backoff says */

@@ -8,7 +8,7 @@
 
 struct node;
 
-int compress_open(struct node *n, struct err *e) _must_check_; /* while there is the right to make a file */
+[[nodiscard]] int compress_open(struct node *n, struct err *e); /* while there is the right to make a file */
 void compress_tell(const struct node *n);
 
 #endif

@@ -32,17 +32,17 @@ enum config_result { CONFIG_RUN, CONFIG_DONE, CONFIG_WRONG };
 /* Reads the command line. CONFIG_DONE: --help or --version was answered; CONFIG_WRONG: e says why. */
 enum config_result config_parse(struct node_config *c, int argc, char **argv, struct err *e);
 /* "1.5" -> 1500. -EINVAL */
-int config_parse_milli(const char *text, uint32_t *ret) _must_check_;
+[[nodiscard]] int config_parse_milli(const char *text, uint32_t *ret);
 /* "4G", "1.5 GiB", "12 GB", all in powers of 1024. -EINVAL; -ERANGE: above 0 and below bare_least without a unit. */
-int config_parse_bytes(const char *text, uint64_t bare_least, uint64_t *ret) _must_check_;
-int config_parse_seconds(const char *text, uint32_t *ret) _must_check_; /* "90s", "10 min", "1h30m". -EINVAL */
+[[nodiscard]] int config_parse_bytes(const char *text, uint64_t bare_least, uint64_t *ret);
+[[nodiscard]] int config_parse_seconds(const char *text, uint32_t *ret); /* "90s", "10 min", "1h30m". -EINVAL */
 bool config_address_ok(const char *text); /* may it be one name or address, without a port? */
-int config_parse_listen(struct node_config *c, const char *text) _must_check_; /* "ADDR", "ADDR:PORT", ":PORT" */
+[[nodiscard]] int config_parse_listen(struct node_config *c, const char *text); /* "ADDR", "ADDR:PORT", ":PORT" */
 bool config_name_ok(const char *name); /* may it be a node's name? */
 /* Reads the configuration file; all mistakes are logged, the first one is in e. -EINVAL; *ret is then as before.
  * starts: as settings_load_stored(). */
-int config_read(const struct node_config *c, bool starts, struct settings *ret, unsigned *ret_files,
-		struct err *e) _must_check_;
+[[nodiscard]] int config_read(const struct node_config *c, bool starts, struct settings *ret, unsigned *ret_files,
+			      struct err *e);
 void config_merge(struct node_config *c, const struct settings *s); /* what the command line does not say */
 
 #endif

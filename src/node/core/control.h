@@ -55,8 +55,8 @@ struct control_method {
 
 /* Listens on path (mode 0666). methods ends with a nullptr name and stays the caller's. admin: the user who, besides
  * root, may use ACCESS_ADMIN. interface: the varlink description. 0 or -errno. */
-int control_open(struct loop *loop, const char *path, const struct control_method *methods, void *data, uid_t admin,
-		 const char *interface, struct control **ret, struct err *e) _must_check_;
+[[nodiscard]] int control_open(struct loop *loop, const char *path, const struct control_method *methods, void *data,
+			       uid_t admin, const char *interface, struct control **ret, struct err *e);
 void control_free(struct control *c); /* nullptr is legal; requests under way lose their client */
 void control_hold(struct control *c, bool held); /* meanwhile new clients wait in the socket's queue */
 unsigned control_clients(const struct control *c);
@@ -74,7 +74,7 @@ void req_write(struct request *req, const void *p, size_t n);
 void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg));
 /* For a final answer that another process writes: the client's socket, which stays ours. -EAGAIN: earlier answers are
  * still waiting; -EPIPE: nobody wants one. */
-int req_socket(const struct request *req) _must_check_;
+[[nodiscard]] int req_socket(const struct request *req);
 void req_answered(struct request *req); /* frees it, and sends nothing */
 /* One reply that is not the last. Takes over reply. */
 void req_continue(struct request *req, json_t *reply);
@@ -82,7 +82,7 @@ void req_continue(struct request *req, json_t *reply);
 /* Declares that the request is a job that may wait for long. Until its final answer, its connection then counts apart:
  * one user's jobs get three quarters of the places, and all jobs seven eighths. Returns 0, or -EBUSY after it has
  * refused req with REASON_NODE_FULL. */
-int req_join_queue(struct request *req) _must_check_;
+[[nodiscard]] int req_join_queue(struct request *req);
 
 /* The caller's right to signal a process with these real and saved user ids, kill(2). */
 bool req_may_kill(const struct request *req, uid_t real, uid_t saved);
@@ -91,15 +91,15 @@ bool req_may_kill(const struct request *req, uid_t real, uid_t saved);
  * Parameters. Each returns 0 and *ret, untouched when an optional one is absent or null; otherwise it has answered
  * req with InvalidParameter and returns -EINVAL, and the caller just returns.
  */
-int req_string(struct request *req, const char *name, bool needed, size_t max, const char **ret) _must_check_;
-int req_int(struct request *req, const char *name, bool needed, int64_t min, int64_t max, int64_t *ret) _must_check_;
-int req_bool(struct request *req, const char *name, bool needed, bool *ret) _must_check_;
+[[nodiscard]] int req_string(struct request *req, const char *name, bool needed, size_t max, const char **ret);
+[[nodiscard]] int req_int(struct request *req, const char *name, bool needed, int64_t min, int64_t max, int64_t *ret);
+[[nodiscard]] int req_bool(struct request *req, const char *name, bool needed, bool *ret);
 
 /*
  * Framing, apart so that it can be tested: looks for one complete message in the n bytes. Returns its length
  * with the NUL and *ret (an owned object with a string "method"), 0 when it is not complete yet, -EBADMSG when it is no
  * such object.
  */
-ssize_t control_frame(const char *p, size_t n, json_t **ret) _must_check_;
+[[nodiscard]] ssize_t control_frame(const char *p, size_t n, json_t **ret);
 
 #endif

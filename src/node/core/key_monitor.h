@@ -14,16 +14,16 @@ struct key_answer {
 	uint8_t content[KEYS_SIGNATURE_SIZE];
 };
 
-int key_monitor_start(struct node *n, struct err *e) _must_check_; /* while the daemon is root */
+[[nodiscard]] int key_monitor_start(struct node *n, struct err *e); /* while the daemon is root */
 void key_monitor_stop(struct node *n);
 
 /* Sends a request from NODE_FRAME(), with fd unless that is -1. Returns the result, or -errno with e. ret may be
  * nullptr.
  */
-int64_t key_monitor_ask(struct node *n, const struct buf *frame, int fd, struct key_answer *ret,
-			struct err *e) _must_check_;
+[[nodiscard]] int64_t key_monitor_ask(struct node *n, const struct buf *frame, int fd, struct key_answer *ret,
+				      struct err *e);
 /* Replaces n->keys by what is on disk, without the private keys. Errors as of keys_load(). */
-int key_monitor_load(struct node *n, struct err *e) _must_check_;
-int key_monitor_forget(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int key_monitor_load(struct node *n, struct err *e);
+[[nodiscard]] int key_monitor_forget(struct node *n, struct err *e);
 
 #endif

@@ -110,9 +110,9 @@ struct node {
 
 /* main.c */
 /* Takes the node into the state "member": opens the port, makes the policy anew. */
-int node_enter(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int node_enter(struct node *n, struct err *e);
 /* The same with keys that were just stored. After an error they are gone, and the node is in no cluster. */
-int node_enter_new(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int node_enter_new(struct node *n, struct err *e);
 void node_exit(struct node *n); /* the reverse */
 
 #endif

@@ -68,12 +68,12 @@ void settings_init(struct settings *ret); /* the defaults */
  * needed: a file that is not there is a mistake. Returns how many mistakes there are; *ret is what was read if there
  * are none, else as before. *ret_files (may be nullptr): how many files were read.
  */
-unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
-		       settings_complain complain, void *arg) _must_check_;
+[[nodiscard]] unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
+				     settings_complain complain, void *arg);
 /* The same for the start of a daemon, which an upgrade must not prevent. A value that version 0.1.1 took, but that does
  * something else than it reads, is only warned of, and keeps that meaning. */
-unsigned settings_load_stored(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
-			      settings_complain complain, void *arg) _must_check_;
+[[nodiscard]] unsigned settings_load_stored(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
+					    settings_complain complain, void *arg);
 
 /* Writes s as a file that says the same, each setting with what it means; one that has its default is a comment. */
 void settings_show(const struct settings *s, FILE *out);

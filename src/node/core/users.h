@@ -24,10 +24,10 @@ bool user_puts_off(struct request *req, void (*again)(struct request *req)); /* 
 
 /* The last answer. -ENOENT: there is no such user, or the name is too long. -EAGAIN: the name service has yet to
  * answer. */
-int user_by_uid(uid_t uid, struct user *ret, struct err *e) _must_check_;
-int user_by_name(const char *name, struct user *ret, struct err *e) _must_check_; /* waits up to two seconds */
+[[nodiscard]] int user_by_uid(uid_t uid, struct user *ret, struct err *e);
+[[nodiscard]] int user_by_name(const char *name, struct user *ret, struct err *e); /* waits up to two seconds */
 /* 1 or 0, by this node's name service; -ENOENT: it knows no such user or group; -EAGAIN. Waits up to two seconds. */
-int user_in_group(const char *name, const char *group, struct err *e) _must_check_;
+[[nodiscard]] int user_in_group(const char *name, const char *group, struct err *e);
 struct user user_to_show(uid_t uid); /* the number stands in for a name that is not known */
 
 #endif

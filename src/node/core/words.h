@@ -13,12 +13,12 @@ struct words {
 };
 
 /* Each returns 0, or -E2BIG. Blanks separate words; commas also separate patterns. */
-int words_add(struct words *list, const char *text) _must_check_;
-int words_add_patterns(struct words *list, const char *text) _must_check_;
+[[nodiscard]] int words_add(struct words *list, const char *text);
+[[nodiscard]] int words_add_patterns(struct words *list, const char *text);
 
 enum words_of { WORDS_OF_NODES, WORDS_OF_USERS, WORDS_OF_PROGRAMS, WORDS_OF_PATHS, WORDS_OF_FEATURES };
 /* -EINVAL: a pattern would not match what it seems to, and `why` continues a sentence about its line. */
-int words_check(const struct words *list, enum words_of of, char *why, size_t cap) _must_check_;
+[[nodiscard]] int words_check(const struct words *list, enum words_of of, char *why, size_t cap);
 
 #define WORDS_NAME_MAX 256
 bool words_group(const char *pattern, char ret[static WORDS_NAME_MAX]); /* is it @GROUP or %GROUP? ret: the name */

@@ -19,7 +19,7 @@ struct job_share { /* of the processors that a guest's job may use at home */
 };
 
 /* May a guest of that user and size come? 0, or -errno with e. */
-int bounds_admit(struct node *n, const char *user, uint64_t bytes, struct err *e) _must_check_;
+[[nodiscard]] int bounds_admit(struct node *n, const char *user, uint64_t bytes, struct err *e);
 /* Sends home who is beyond a bound. Returns the bytes that the nearest may still take; UINT64_MAX without a bound. */
 uint64_t bounds_enforce(struct node *n);
 uint64_t bounds_memory_of(struct helper *h); /* the most that this guest may have now */

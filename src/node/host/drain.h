@@ -8,11 +8,11 @@
 struct node;
 
 struct suspend *suspend_new(void); /* nullptr: out of memory */
-int drain_open(struct node *n, struct err *e) _must_check_; /* while the daemon may make files in the run directory */
+[[nodiscard]] int drain_open(struct node *n, struct err *e); /* while the daemon may make files in the run directory */
 void drain_load(struct node *n); /* after a restart */
 enum drain_cause { DRAIN_ORDERED = 1, DRAIN_SLEEP = 2 /* the machine is about to */ };
 void drain_set(struct node *n, unsigned causes, bool on);
-int drain_hold(struct node *n, struct err *e) _must_check_; /* until DRAIN_SLEEP is taken back: wire/hold.h */
+[[nodiscard]] int drain_hold(struct node *n, struct err *e); /* until DRAIN_SLEEP is taken back: wire/hold.h */
 void drain_second(struct node *n);
 void drain_bring_home(struct node *n); /* some of its own processes; call it again until none is away */
 /* Guests, processes away from home and commands of other nodes that are left. */

@@ -30,12 +30,12 @@ struct exec_state {
 	struct exec_sent sent[64];
 };
 
-int exec_open_socket(struct node *n, struct err *e) _must_check_; /* exec.sock, while it may be made */
+[[nodiscard]] int exec_open_socket(struct node *n, struct err *e); /* exec.sock, while it may be made */
 void exec_open(struct node *n, struct peer *p, const struct wire_peer_exec_open *m); /* there */
 void exec_ready(struct node *n, struct peer *p, const struct wire_peer_exec_ready *m); /* here */
 /* Is it an executor's link? Then fd is taken over. */
 bool exec_link(struct node *n, int fd, uint64_t link_id);
-int exec_open_removed(struct node *n, struct err *e) _must_check_; /* link/removed.h; while we may make a file */
+[[nodiscard]] int exec_open_removed(struct node *n, struct err *e); /* link/removed.h; while we may make a file */
 void exec_note_address(const struct node *n); /* ours or a peer's has changed: users' new commands get new links */
 void exec_close(struct node *n); /* executors that would be refused now take no more commands; those that run go on */
 /* Those that still have commands then, and those of clients outside of the cluster. */

@@ -96,7 +96,7 @@ struct helper {
 	uint64_t relieve_ns; /* it was sent home for want of memory, or for a bound; 0: never */
 };
 
-int helpers_open(struct node *n, struct err *e) _must_check_;
+[[nodiscard]] int helpers_open(struct node *n, struct err *e);
 void helpers_close(struct node *n);
 struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid);
 struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid); /* the agent of this process */
@@ -106,11 +106,11 @@ struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint
 struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid);
 /* Sends one frame (nullptr: -EMSGSIZE), with fd when >= 0, which stays the caller's. -errno; the helper is then lost,
  * which its connection will tell. */
-int helper_send(struct helper *h, const struct buf *frame, int fd) _must_check_;
+[[nodiscard]] int helper_send(struct helper *h, const struct buf *frame, int fd);
 void helpers_tell_agents(struct node *n, const struct buf *frame);
 unsigned helpers_guests(const struct node *n); /* guests that run here */
 /* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
  * to the caller. */
-int helper_trace(struct helper *h, struct request *req, bool all, struct err *e) _must_check_;
+[[nodiscard]] int helper_trace(struct helper *h, struct request *req, bool all, struct err *e);
 
 #endif

@@ -24,7 +24,7 @@ struct relink *relink_new(void); /* nullptr: out of memory */
 /* A connection for that link has come; *fd is taken over where that is set to -1. False: nobody can want it. */
 bool relink_came(struct node *n, int *fd, uint64_t link_id);
 /* HELPER_AGAIN has come. */
-int relink_ask(struct helper *h, const uint8_t *body, size_t len) _must_check_;
+[[nodiscard]] int relink_ask(struct helper *h, const uint8_t *body, size_t len);
 void relink_second(struct node *n);
 
 #endif

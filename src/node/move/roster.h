@@ -10,12 +10,12 @@ struct helper;
 struct node;
 
 struct roster *roster_new(void); /* nullptr: out of memory */
-int roster_open_copy(struct node *n, struct err *e) _must_check_; /* before the daemon gives up root */
+[[nodiscard]] int roster_open_copy(struct node *n, struct err *e); /* before the daemon gives up root */
 void roster_open(struct node *n); /* reads the previous daemon's; clients wait until its helpers are back */
 void roster_close(struct node *n);
 size_t roster_size(const struct node *n); /* at least as many as there are helpers */
-int roster_check(const struct node *n, pid_t pid,
-		 struct err *e) _must_check_; /* is the process that connects a helper? */
+[[nodiscard]] int roster_check(const struct node *n, pid_t pid,
+			       struct err *e); /* is the process that connects a helper? */
 bool roster_misses_hidden(const struct node *n); /* /proc hides one that it misses */
 bool roster_misses_any(const struct node *n); /* a helper of an earlier daemon lives, but has not greeted */
 void roster_greeted(struct helper *h); /* notes it; one that is back gets the names of its guest again */

@@ -22,9 +22,9 @@ struct automatic_state { /* of one user */
 };
 
 struct choices *automatic_new(void); /* nullptr: out of memory */
-int automatic_load(struct node *n, struct err *e) _must_check_; /* what users have chosen */
+[[nodiscard]] int automatic_load(struct node *n, struct err *e); /* what users have chosen */
 struct automatic_state automatic_state_of(const struct node *n, uid_t uid);
-int automatic_choose(struct node *n, uid_t uid, struct automatic_state to) _must_check_; /* -errno: not stored */
+[[nodiscard]] int automatic_choose(struct node *n, uid_t uid, struct automatic_state to); /* -errno: not stored */
 void automatic_free(struct node *n);
 void automatic_second(struct node *n); /* after families_step() */
 unsigned automatic_reason(const struct node *n, const struct tracked *t); /* why it is in no family */

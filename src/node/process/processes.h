@@ -104,7 +104,7 @@ struct tracked *tracked_find(const struct node *n, pid_t pid);
 /* The process's record; made when there is none. nullptr with e: no such process, or no memory. */
 struct tracked *tracked_get(struct node *n, pid_t pid, struct err *e);
 /* The stat of a process that a user has named: the id of a thread is refused. */
-int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e) _must_check_;
+[[nodiscard]] int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, struct err *e);
 /* Calls fn for each; fn may free the one that it is given. */
 void tracked_each(struct node *n, void (*fn)(struct node *n, struct tracked *t, void *arg), void *arg);
 void families_step(struct node *n); /* after each sample: descendants, ended processes, events for the policy */
@@ -123,7 +123,7 @@ bool tracked_ended_unseen(const struct tracked *t); /* it has come and gone sinc
 void tracked_note_confined(struct tracked *t, unsigned reason); /* what a move or a dry run has found; 0: nothing */
 unsigned tracked_confined(const struct tracked *t); /* the reason to show; 0: none was found lately */
 const char *treat_word(enum process_treat treat);
-int treat_find(const char *word, enum process_treat *ret) _must_check_; /* -ENOENT */
+[[nodiscard]] int treat_find(const char *word, enum process_treat *ret); /* -ENOENT */
 /* How its host is to treat it: one that moves by hand only is left alone. */
 enum process_treat tracked_treat(const struct tracked *t);
 void tracked_tell_shepherd(struct tracked *t); /* the settings that it lacks, if there is one */

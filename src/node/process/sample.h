@@ -89,7 +89,7 @@ void sampler_release(struct sampler *s);
 
 /* Takes a sample; now_ns: CLOCK_MONOTONIC. 0, or -errno when /proc cannot be read; processes that end meanwhile are no
  * error. */
-int sampler_step(struct sampler *s, uint64_t now_ns) _must_check_;
+[[nodiscard]] int sampler_step(struct sampler *s, uint64_t now_ns);
 /* Finds out how long the process waits for a processor, when it is time for that. Costs nothing for one with a single
  * thread, and a small read for each thread of the others. */
 void sampler_waits(const struct sampler *s, struct sample_proc *p);
@@ -104,9 +104,9 @@ bool sample_is_unmovable(const char *comm); /* that, or of any other part of God
 struct sample_proc *sampler_find(const struct sampler *s, pid_t pid);
 
 /* The parsers, apart so that they can be tested with any text. */
-int sample_parse_schedstat(const char *text, uint64_t *ret_run_ns, uint64_t *ret_wait_ns) _must_check_; /* -EINVAL */
-int sample_parse_meminfo(const char *text, uint64_t *ret_total, uint64_t *ret_available) _must_check_; /* bytes */
-int sample_parse_cpu_max(const char *text, uint32_t *ret_milli) _must_check_; /* "max ..." gives UINT32_MAX */
+[[nodiscard]] int sample_parse_schedstat(const char *text, uint64_t *ret_run_ns, uint64_t *ret_wait_ns); /* -EINVAL */
+[[nodiscard]] int sample_parse_meminfo(const char *text, uint64_t *ret_total, uint64_t *ret_available); /* bytes */
+[[nodiscard]] int sample_parse_cpu_max(const char *text, uint32_t *ret_milli); /* "max ..." gives UINT32_MAX */
 /* Limits of the control group at dir itself, and what it uses: bytes, thousandths of a processor. None: the greatest
  * number. */
 uint64_t sample_group_memory(const char *dir, bool v1);
@@ -123,11 +123,11 @@ uint32_t sample_capacity(uint32_t cpus_milli, unsigned cores);
 uint64_t sample_kernel_cache(const char *meminfo, uint64_t kernel_bytes);
 /* The bytes that ZFS would give back, by the text of its arcstats. Any other text gives 0. */
 uint64_t sample_parse_arc(const char *text);
-int sample_parse_loadavg(const char *text, uint32_t *ret_milli) _must_check_; /* of the last minute */
-int sample_parse_running(const char *text, uint32_t *ret) _must_check_; /* the same text: tasks at this moment */
-int sample_parse_pressure(const char *text, uint64_t *ret_us) _must_check_; /* "some ... total=N" */
-int sample_parse_field(const char *text, const char *name,
-		       uint64_t *ret) _must_check_; /* "name value" of memory.stat */
+[[nodiscard]] int sample_parse_loadavg(const char *text, uint32_t *ret_milli); /* of the last minute */
+[[nodiscard]] int sample_parse_running(const char *text, uint32_t *ret); /* the same text: tasks at this moment */
+[[nodiscard]] int sample_parse_pressure(const char *text, uint64_t *ret_us); /* "some ... total=N" */
+[[nodiscard]] int sample_parse_field(const char *text, const char *name,
+				     uint64_t *ret); /* "name value" of memory.stat */
 
 /* The end of a sentence that a process is not there. */
 static inline const char *sampler_hides(const struct sampler *s)

@@ -11,6 +11,6 @@ struct tracked;
 /* Bytes that it would share with its parent at most, if both were at home. 0 also for a few MiB. */
 uint64_t shared_pages_with_parent(const struct tracked *t);
 /* May the process leave home unasked? pressed: home is short of memory. 0, or -EBUSY with e. */
-int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e) _must_check_;
+[[nodiscard]] int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e);
 
 #endif

@@ -33,8 +33,8 @@ struct history;
 /* Reads what there is. max_bytes bounds the file, and what is kept of it in memory (0: nothing is kept); events older
  * than age_us are dropped (0: none). -ENOMEM; a file that cannot be read or written is no error: history_trouble() says
  * so. */
-int history_open(struct history **ret, const char *path, size_t max_bytes, uint64_t age_us,
-		 uint64_t now_us) _must_check_;
+[[nodiscard]] int history_open(struct history **ret, const char *path, size_t max_bytes, uint64_t age_us,
+			       uint64_t now_us);
 void history_free(struct history *h); /* nullptr is legal */
 void history_limit(struct history *h, size_t max_bytes, uint64_t age_us, uint64_t now_us);
 
@@ -44,7 +44,7 @@ void history_settle(struct history *h, uint64_t now_us);
 
 /* Keeps the event, which stays the caller's. -EINVAL: it lacks a field, or is too long; -ENOMEM. One that cannot be
  * written is kept in memory all the same. */
-int history_add(struct history *h, const json_t *event, uint64_t now_us) _must_check_;
+[[nodiscard]] int history_add(struct history *h, const json_t *event, uint64_t now_us);
 
 /* The events, the oldest first. Pointers hold until the next call that is not const. */
 size_t history_count(const struct history *h);

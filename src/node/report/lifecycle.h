@@ -49,6 +49,6 @@ bool lifecycle_was_retried(const struct node *n, const json_t *lost); /* has `go
 const struct history *lifecycle_history(const struct node *n); /* nullptr: there is none */
 void lifecycle_add_short(json_t *event); /* the reason in a few words, and what else the history does not store */
 /* Answers req with each event from now on that its caller may see; pid 0: of all processes. -ENOMEM */
-int lifecycle_follow(struct node *n, struct request *req, pid_t pid) _must_check_;
+[[nodiscard]] int lifecycle_follow(struct node *n, struct request *req, pid_t pid);
 
 #endif
