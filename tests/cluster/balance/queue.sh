@@ -17,12 +17,13 @@ open(sys.argv[1] + "/grown", "w").close()
 while not os.path.exists(sys.argv[1] + "/stop"): sum(range(1000000)) if sys.argv[3:] else threading.Event().wait(0.1)
 print(len(ballast))'
 declare -A pid_of
+wrapper=() # This command starts godwit run.
 # job NAME USER MIB BUSY OPTION...
 job() {
 	local name=$1 who=$2 mib=$3 busy=$4
 	shift 4
 	echo "$mib" >"$work/$name.want"
-	start "$name" n1 -u "$who" env --default-signal=INT godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" ${busy:+"$busy"}
+	start "$name" n1 -u "$who" env --default-signal=INT "${wrapper[@]}" godwit run "$@" "$python" -IS -c "$holds" "$work/$name" "$mib" ${busy:+"$busy"}
 	pid_of[$name]=$pid
 }
 begins() { wait_for "$1 begins" 60 test -e "$work/$1/grown"; }
@@ -138,8 +139,8 @@ while not'}
 	let_end resident
 	wait_for "and is made when there is some" 60 test -e "$work/caller/called"
 
-	# The call is io_setup.
-	holds="import ctypes, os; ctypes.CDLL(None).syscall(206 * (os.uname().machine == 'x86_64'), 1, ctypes.byref(ctypes.c_ulong())); $holds"
+	# A timer on the CPU time outlasts execve, so the job is confined from its first instruction.
+	local wrapper=("$python" -IS -c 'import os, signal, sys; signal.setitimer(signal.ITIMER_VIRTUAL, 9999); os.execvp(sys.argv[1], sys.argv[1:])')
 	job confined games 260 "" --memory 280M
 	: >"$work/confined/call"
 	waits_paused() { expect_soon "$1" n1 Processes '{}' "'is paused' in $(row confined).get('why', '')"; }
