@@ -73,7 +73,7 @@ shepherds() {
 	up 2
 	for case in shep-asked,home,n2 shep-deputy,home,n2 shep-kill-sent,n2,home; do
 		IFS=, read -r point from to <<<"$case"
-		on_terminal "$point" "godwit run --home --pin --retry 1 $sleeper"
+		on_terminal "$point" "godwit run --home --pin --retry 1 --repeat-output $sleeper"
 		[ "$from" = home ] || wait_for "$point: it leaves" 60 on n1 godwit migrate "$pid" "$from"
 		echo "$point:1:kill" >"$work/faults.new" && mv "$work/faults.new" "$work/faults"
 		on n1 godwit migrate "$pid" "$to" >/dev/null 2>&1
@@ -100,7 +100,7 @@ aside late_errors
 aside shepherds
 
 up 2
-on_terminal silent "godwit run --home --pin --patience 10m --retry 1 $sleeper"
+on_terminal silent "godwit run --home --pin --patience 10m --retry 1 --repeat-output $sleeper"
 wait_for "it leaves" 60 on n1 godwit migrate "$pid" n2
 godwit sandbox net cut n2 >/dev/null
 shows silent "n2, where perl (process $pid) computes, has been silent for .* waits 10 minutes.*node forget n2"
