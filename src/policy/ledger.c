@@ -252,7 +252,8 @@ static void follow_job(struct policy *p, struct job *j)
 /* A job that grows again after it has lent its memory waits until the borrower has given that back. */
 static void follow_loan(struct policy *p, struct job *j)
 {
-	bool is_overbooked = ledger_room_for_return(p, 0)<0, has_grown = j->bytes> j->lent_at_bytes + SMALL_BYTES;
+	bool is_overbooked = ledger_room_for_return(p, 0) < 0;
+	bool has_grown = j->bytes > j->lent_at_bytes + SMALL_BYTES;
 
 	if (is_overbooked && !has_grown)
 		return;

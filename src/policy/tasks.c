@@ -11,8 +11,8 @@
 
 constexpr unsigned NAMED_MOVES = 5; /* A script or `env` often stands before the program that the user means. */
 constexpr unsigned MODULE_TRIPS = 10; /* The search for a module takes about so many trips for each read of it. */
-constexpr unsigned LULL_FACTOR =
-    10; /* Later modules may take so many times fewer reads, and less memory, than the first. */
+/* Later modules may take so many times fewer reads, and less memory, than the first. */
+constexpr unsigned LULL_FACTOR = 10;
 constexpr uint64_t REFUSED_NS = 20'000 * MS;
 
 static uint64_t hash_of(const struct policy *p, int64_t pid)
