@@ -119,6 +119,13 @@ static void files_failed(void *arg, int error)
 	end(strerror(-error));
 }
 
+static pid_t fork_placeholder(void *arg, pid_t pid, int socket)
+{
+	struct executor *x = arg;
+
+	return keeper_fork_placeholder(&x->maker, pid, socket);
+}
+
 /* A link has commands or files; only the user's own node asks for these. */
 static int serve_files(struct executor *x)
 {
@@ -128,6 +135,7 @@ static int serve_files(struct executor *x)
 					.begins = end_if_given_up,
 					.said = files_said,
 					.failed = files_failed,
+					.fork_placeholder = fork_placeholder,
 					.arg = x};
 
 	if (x->client || x->n_commands || (!x->serve && serve_new(&x->serve, &link) < 0))

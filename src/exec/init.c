@@ -25,13 +25,14 @@
 #include "../wire/reasons.h"
 #include "exec.h"
 #include "mounts.h"
+#include "placeholders.h"
 
 constexpr pid_t KEEPER_PID = INIT_FIRST_FREE - 1;
 constexpr int STEPS_TRIED = 512;
 constexpr double GOLDEN_SECTION = 0.6180339887498949;
 
 struct request {
-	enum { REQUEST_NEXT_PID, REQUEST_BEGIN, REQUEST_WATCH, REQUEST_CHECK_WATCH } what;
+	enum { REQUEST_NEXT_PID, REQUEST_BEGIN, REQUEST_END, REQUEST_WATCH, REQUEST_CHECK_WATCH } what;
 	int value;
 };
 
@@ -42,6 +43,7 @@ struct services {
 	int far; /* the caller's root in /mfs */
 	int listener; /* of kills.h, or -1 */
 	pid_t first_descendant;
+	struct placeholders placeholders;
 };
 
 /* ---- init -------------------------------------------------------------------------------------------------------- */
@@ -54,8 +56,17 @@ static int set_next_pid(const struct services *s, pid_t pid)
 	return pwrite(s->last_pid, text, (size_t)n, 0) < 0 ? -errno : 0;
 }
 
+static pid_t read_last_pid(const struct services *s)
+{
+	char text[16] = "";
+
+	(void)!pread(s->last_pid, text, sizeof(text) - 1, 0);
+	return (pid_t)strtol(text, nullptr, 10);
+}
+
 static int begin_command(struct services *s, pid_t first_descendant, int listener)
 {
+	placeholders_follow(&s->placeholders, read_last_pid(s));
 	cleanup_closep(&s->listener);
 	s->listener = fcntl(listener, F_DUPFD_CLOEXEC, 3);
 	s->first_descendant = first_descendant;
@@ -64,11 +75,7 @@ static int begin_command(struct services *s, pid_t first_descendant, int listene
 
 static void answer_kill(const struct services *s)
 {
-	char last[16] = "";
-
-	(void)!pread(s->last_pid, last, sizeof(last) - 1, 0);
-	if (!kills_answer(s->listener, (struct own_pids){s->first_descendant, (pid_t)strtol(last, nullptr, 10)},
-			  s->far))
+	if (!kills_answer(s->listener, (struct own_pids){s->first_descendant, read_last_pid(s)}, s->far))
 		(void)kill(KEEPER_PID, INIT_CUT_OFF_SIGNAL);
 }
 
@@ -112,6 +119,11 @@ static int answer(struct services *s, const struct request *r, int file)
 		return set_next_pid(s, r->value);
 	case REQUEST_BEGIN:
 		return begin_command(s, r->value, file);
+	case REQUEST_END:
+		if (!r->value)
+			placeholders_follow(&s->placeholders, 0);
+		placeholders_update(&s->placeholders, read_last_pid(s));
+		return 0;
 	case REQUEST_WATCH:
 		return watch(s, file);
 	case REQUEST_CHECK_WATCH:
@@ -146,23 +158,28 @@ static void close_all_but(int a, int b, int c)
 	struct services s = {.last_pid = last_pid, .events = -1, .far = far, .listener = -1};
 
 	close_all_but(socket, last_pid, far);
+	if (placeholders_open(&s.placeholders, far) < 0)
+		end_namespace();
 	for (;;) {
 		struct pollfd p[] = {{.fd = socket, .events = POLLIN},
 				     {.fd = s.events, .events = POLLIN},
-				     {.fd = s.listener, .events = POLLIN}};
+				     {.fd = s.listener, .events = POLLIN},
+				     {.fd = s.placeholders.events, .events = POLLIN}};
 		_cleanup_close_ int file = -1;
 		struct request r;
 		int result;
 
-		(void)poll(p, ARRAY_SIZE(p), -1);
+		(void)poll(p, ARRAY_SIZE(p), placeholders_timeout_ms(&s.placeholders));
 		if (p[1].revents)
 			kill_readers(&s);
 		if (p[2].revents & POLLIN)
 			answer_kill(&s);
 		else if (p[2].revents)
 			(void)close(take_fd(&s.listener));
-		if (!p[0].revents)
+		if (!p[0].revents) {
+			placeholders_update(&s.placeholders, read_last_pid(&s));
 			continue;
+		}
 		if (sock_recv_fd(socket, &r, sizeof(r), &file) != sizeof(r))
 			end_namespace();
 		result = answer(&s, &r, file);
@@ -293,6 +310,12 @@ int init_begin_command(const struct init *i, const struct used_pids *callers)
 	_cleanup_close_ int listener = kills_filter(callers, first, i->pid_max);
 
 	return listener < 0 ? listener : ask(i, (struct request){REQUEST_BEGIN, first}, listener);
+}
+
+void init_end_command(const struct init *i, bool has_descendants)
+{
+	if (i->socket >= 0)
+		(void)ask(i, (struct request){REQUEST_END, has_descendants}, -1);
 }
 
 /* Returns 0 if the numbers have a common divisor, else the largest quotient in the continued fraction of a / b. */

@@ -5,7 +5,7 @@
  * get pids that those of other commands are far from.
  *
  * Init keeps CAP_SYS_ADMIN for two services to the keeper, which is its child: it sets the next pid, and it watches for
- * readers of a file. It also answers the calls of kills.h.
+ * readers of a file. It also answers the calls of kills.h, and keeps the placeholders of placeholders.h.
  * Promise: everything in the namespace ends with the keeper. Must not: trust the keeper, or hold up another process.
  */
 #ifndef GODWIT_EXEC_INIT_H
@@ -42,6 +42,10 @@ pid_t init_pid_on_node(const struct init *i);
 /* Prepares this process to be the command: sets the pid of its first descendant, and enters the filter of kills.h.
  * Returns 0 or -errno. A child of vfork() may call it. */
 [[nodiscard]] int init_begin_command(const struct init *i, const struct used_pids *callers);
+
+/* Closes the placeholders of the processes that have ended. The caller's node has removed them when it has answered the
+ * next question. */
+void init_end_command(const struct init *i, bool has_descendants);
 
 /* Returns the pid from which the descendants of the command with that pid count on. If pid_max is even, it differs for
  * each command. Commands whose pids are d apart get numbers that are at least pid_max / (10 d) apart, with the usual

@@ -515,6 +515,7 @@ static void look(struct life *k)
 	if (has_exited) {
 		forget_given(k, pid == 0);
 		check_output(k, pid == 0);
+		init_end_command(&k->init, pid == 0);
 		ended = !(k->sync || k->far >= 0 || settle_is_due(k->run)) || !bring_to_server(k);
 	}
 	if (!ended)

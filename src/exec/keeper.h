@@ -98,6 +98,9 @@ struct keeper_maker {
 /* To be called before there is anything in memory that a command's user must not see. -errno */
 [[nodiscard]] int keeper_maker_start(struct keeper_maker *ret);
 
+/* The maker alone may choose a pid, so it also starts the placeholders of files/serve.h. Returns the pid or -errno. */
+[[nodiscard]] pid_t keeper_fork_placeholder(struct keeper_maker *m, pid_t pid, int socket);
+
 /* To make one is the dearest part of beginning a command, so it is done ahead, or one is used again. */
 struct keeper {
 	pid_t pid; /* 0: there is none */

@@ -7,6 +7,7 @@
  */
 #include "keeper.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -19,6 +20,7 @@
 #include "../base/sock.h"
 #include "../base/zygote.h"
 #include "../files/files.h"
+#include "../files/serve.h"
 
 #define ROOM_BYTES (16UL << 20) /* for more words than execve(2) takes; only what is used becomes memory */
 #define RESERVED (MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE)
@@ -33,32 +35,39 @@ struct keeper_room {
 
 /* ---- forking ----------------------------------------------------------------------------------------------------- */
 
-/* For each pair of descriptors, the memory of a room and a keeper's socket, a keeper; ends with the executor. */
+/* The keeper's socket follows the memory of its room. Returns its pid, or -errno. */
+static pid_t make_keeper(struct keeper_room *room, int fd, int memory)
+{
+	_cleanup_close_ int orders = -1;
+	pid_t pid;
+
+	if (sock_recv_fd(fd, &pid, sizeof(pid), &orders) != sizeof(pid))
+		_exit(0);
+	pid = zygote_fork();
+	if (pid)
+		return pid < 0 ? -errno : pid;
+	(void)close(fd);
+	if (mmap(room, ROOM_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, memory, 0) == MAP_FAILED)
+		_exit(1);
+	keeper_live(&room->start, orders);
+}
+
+/* A request is a descriptor with the pid for a placeholder, or with 0 for a keeper. The maker ends with the executor.
+ */
 [[noreturn]] static void make_keepers(struct keeper_room *room, int fd)
 {
-	int memory, orders;
 	sigset_t all;
 	pid_t pid;
-	char c;
+	int given;
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, nullptr);
 	if (fd > 3)
 		(void)close_range(3, (unsigned)fd - 1, 0);
 	(void)close_range((unsigned)fd + 1, ~0U, 0);
-	while (sock_recv_fd(fd, &c, 1, &memory) == 1 && sock_recv_fd(fd, &c, 1, &orders) == 1) {
-		pid = zygote_fork();
-		if (pid == 0) {
-			(void)close(fd);
-			if (mmap(room, ROOM_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, memory, 0) ==
-			    MAP_FAILED)
-				_exit(1);
-			keeper_live(&room->start, orders);
-		}
-		if (pid < 0)
-			pid = -errno;
-		(void)close(memory);
-		(void)close(orders);
+	while (sock_recv_fd(fd, &pid, sizeof(pid), &given) == sizeof(pid)) {
+		pid = pid ? serve_fork_placeholder(pid, given, fd) : make_keeper(room, fd, given);
+		(void)close(given);
 		if (send(fd, &pid, sizeof(pid), MSG_NOSIGNAL) != sizeof(pid))
 			break;
 	}
@@ -82,15 +91,24 @@ int keeper_maker_start(struct keeper_maker *ret)
 	return r;
 }
 
-/* A pid; -EPIPE: it does not answer; else why it has made none. */
-static pid_t ask_maker(const struct keeper_maker *m, int memory, int orders)
+/* Returns the new pid, or -errno: -EPIPE if the maker does not answer. */
+static pid_t ask_maker(const struct keeper_maker *m, pid_t pid, const int fds[], size_t n_fds)
 {
-	pid_t pid;
-
-	if (sock_send_fd(m->fd, "", 1, memory) != 1 || sock_send_fd(m->fd, "", 1, orders) != 1 ||
-	    sock_wait(m->fd, POLLIN, clock_mono_ns() + FORK_NS) < 0 ||
+	for (size_t i = 0; i < n_fds; i++)
+		if (sock_send_fd(m->fd, &pid, sizeof(pid), fds[i]) != sizeof(pid))
+			return -EPIPE;
+	if (sock_wait(m->fd, POLLIN, clock_mono_ns() + FORK_NS) < 0 ||
 	    recv(m->fd, &pid, sizeof(pid), MSG_DONTWAIT) != sizeof(pid))
 		return -EPIPE;
+	return pid;
+}
+
+pid_t keeper_fork_placeholder(struct keeper_maker *m, pid_t pid, int socket)
+{
+	assert(pid > 0);
+	pid = ask_maker(m, pid, &socket, 1);
+	if (pid == -EPIPE) /* A late answer must not pass for that to the next request. */
+		(void)shutdown(m->fd, SHUT_RDWR);
 	return pid;
 }
 
@@ -113,7 +131,7 @@ int keeper_fork(struct keeper_maker *m, struct keeper *ret)
 		return -errno;
 	orders = pair[1];
 	if (m->fd >= 0) {
-		pid = ask_maker(m, memory, orders);
+		pid = ask_maker(m, 0, (int[]){memory, orders}, 2);
 	} else {
 		pid = fork();
 		if (pid == 0)

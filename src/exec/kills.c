@@ -4,7 +4,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
@@ -106,10 +105,10 @@ static bool is_other_user(pid_t thread)
 	return proc_read_uids(thread, uids, gids) < 0 || (uids[0] != getuid() && uids[1] != getuid());
 }
 
-/* The flags are those of opendir(), which take no lock. Returns 0 or -errno. */
+/* Returns 0 or -errno. */
 static int kill_on_callers_node(int far, pid_t target, int signo)
 {
-	_cleanup_close_ int root = openat(far, ".", O_RDONLY | O_DIRECTORY | O_NONBLOCK | O_CLOEXEC);
+	_cleanup_close_ int root = files_open_root(far);
 
 	return root < 0 || ioctl(root, FILES_KILL_IOCTL, &(struct files_kill){target, signo}) < 0 ? -errno : 0;
 }

@@ -432,6 +432,11 @@ void data_wanted(void *arg, void *file, bool asked)
 	struct tree *t = arg;
 	struct file *f = file;
 
+	if (f->placeholder_owner) {
+		if (asked)
+			(void)kill(f->placeholder_owner, FILES_PLACEHOLDER_SIGNAL);
+		return;
+	}
 	f->wanted |= asked;
 	if (f->kept) {
 		f->kept = false;
@@ -528,6 +533,36 @@ static void send_signal(fuse_req_t req, fuse_ino_t ino, const struct files_kill 
 		call_ask(c, &m, controlled);
 }
 
+static void placeholder_answered(void *arg, const struct wire_files_answer *a)
+{
+	struct call *c = arg;
+
+	if (a->error || a->value >= NSIG) {
+		call_fail(c, a->error ? a->error : EIO);
+		return;
+	}
+	(void)fuse_reply_ioctl(c->req, (int)a->value, nullptr, 0);
+	call_free(c);
+}
+
+/* The link is that of the user who has opened the directory, so no other may use it. */
+static void ask_placeholder(fuse_req_t req, const struct fuse_file_info *fi, pid_t pid)
+{
+	struct file *f = file_of(fi);
+	struct call *c;
+
+	if (!f || !f->inode->top || f->remote->uid != fuse_req_ctx(req)->uid) {
+		(void)fuse_reply_err(req, EPERM);
+		return;
+	}
+	f->placeholder_owner = fuse_req_ctx(req)->pid;
+	c = file_call(req, fi);
+	if (c)
+		call_ask(c,
+			 &(struct wire_files_ask){.what = FILES_PLACEHOLDER, .file = f->number, .flags = (uint32_t)pid},
+			 placeholder_answered);
+}
+
 static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, struct fuse_file_info *fi, unsigned flags,
 			 const void *in, size_t in_size, size_t out_size)
 {
@@ -540,6 +575,10 @@ static void control_file(fuse_req_t req, fuse_ino_t ino, int cmd, void *arg, str
 	}
 	if ((unsigned)cmd == FILES_KILL_IOCTL && in_size == sizeof(struct files_kill)) {
 		send_signal(req, ino, in);
+		return;
+	}
+	if ((unsigned)cmd == FILES_PLACEHOLDER_IOCTL && in_size == sizeof(int32_t)) {
+		ask_placeholder(req, fi, *(const int32_t *)in);
 		return;
 	}
 	if ((unsigned)cmd != TICKET_IOCTL || !f || !f->kept) {

@@ -5,6 +5,8 @@
 #ifndef GODWIT_FILES_FILES_H
 #define GODWIT_FILES_FILES_H
 
+#include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include "base/hash.h"
@@ -57,6 +59,8 @@ enum files_what {
 	FILES_TICKET, /* data: struct ticket, by which a guest on that node reads the file itself */
 	FILES_CHECK, /* value: a number that changes when the answers with FILES_WATCHED have become void */
 	FILES_KILL, /* kill(2) with the pid in flags and the signal in mode */
+	FILES_PLACEHOLDER, /* starts one with the pid in flags, unless the file has one; value: its next signal, or 0.
+			      FILES_WANTED announces a signal */
 	FILES__MAX
 };
 
@@ -65,6 +69,17 @@ struct files_kill {
 	int32_t pid, signo;
 };
 #define FILES_KILL_IOCTL _IOW(0xd7, 0x73, struct files_kill)
+
+/* This one asks for FILES_PLACEHOLDER, and returns the value: exec/placeholders.h. Its caller gets the following signal
+ * for each FILES_WANTED. Any other process that might have taken over the pid ignores that by default. */
+#define FILES_PLACEHOLDER_IOCTL _IOW(0xd7, 0x74, int32_t)
+constexpr int FILES_PLACEHOLDER_SIGNAL = SIGURG;
+
+/* Opens a node's root for these ioctls. The flags are those of opendir(), which take no lock. Returns -1 with errno. */
+static inline int files_open_root(int root)
+{
+	return openat(root, ".", O_RDONLY | O_DIRECTORY | O_NONBLOCK | O_CLOEXEC);
+}
 
 enum files_change { FILES_MODE = 1, FILES_UID = 2, FILES_GID = 4, FILES_SIZE = 8, FILES_ATIME = 16, FILES_MTIME = 32 };
 #define FILES_NOW INT64_MIN /* as atime_ns and mtime_ns: the time there */

@@ -1,5 +1,5 @@
 serve_lib = static_library('serve', files('leader.c', 'locks.c', 'reserve.c', 'running.c', 'serve.c', 'serve_files.c', 'serve_leases.c', 'serve_names.c',
-    'serve_numbers.c', 'serve_tree.c', 'serve_watch.c', 'wal.c'),
+    'serve_numbers.c', 'serve_placeholders.c', 'serve_tree.c', 'serve_watch.c', 'wal.c'),
   dependencies : [base_dep, wire_dep], include_directories : src_inc)
 serve_dep = declare_dependency(link_with : serve_lib, include_directories : src_inc)
 programs += {'godwit-files': {'sources': files('ask.c', 'attributes.c', 'call.c', 'caller.c', 'closes.c', 'data.c', 'deferred.c', 'dir_lock.c', 'errand.c', 'holders.c', 'inodes.c', 'links.c', 'listing.c', 'locking.c',

@@ -34,7 +34,7 @@ static const struct question {
 	unsigned is; /* its file must be OPEN; it OPENS one; the program has gone on; it is likely to be SLOW;
 			it WATCHES its path on request */
 	unsigned names; /* what the caller says that its paths lead to: files.h */
-	int (*at_once)(struct serve *s, struct opened *f, uint32_t number,
+	int (*at_once)(struct serve *s, struct opened *f, const struct wire_files_ask *m,
 		       struct wire_files_answer *a); /* by the loop */
 } known[FILES__MAX] = {
     [FILES_LOOK] = {serve_look, WATCHES, .names = DIRECTORY},
@@ -67,6 +67,7 @@ static const struct question {
     [FILES_TICKET] = {.at_once = serving_ticket},
     [FILES_CHECK] = {serve_check},
     [FILES_KILL] = {serve_kill},
+    [FILES_PLACEHOLDER] = {.at_once = serving_placeholder},
 };
 
 struct job {
@@ -417,7 +418,7 @@ static int answer_at_once(struct serve *s, const struct wire_files_ask *m)
 	struct opened *f = serving_file_at(s, m->file);
 	struct wire_files_answer a = {.id = m->id};
 
-	a.error = f && f->open ? known[m->what].at_once(s, f, m->file, &a) : -EBADF;
+	a.error = f && f->open ? known[m->what].at_once(s, f, m, &a) : -EBADF;
 	if (s->later) /* a lease may have ended */
 		ask_again_at(s, 0);
 	return a.error == SILENT || !m->id ? 0 : wire_files_answer_encode(&a, s->link.out);

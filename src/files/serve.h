@@ -8,6 +8,7 @@
 #ifndef GODWIT_FILES_SERVE_H
 #define GODWIT_FILES_SERVE_H
 
+#include <sys/types.h>
 #include "../base/buf.h"
 #include "../base/loop.h"
 #include "../wire/wire.h"
@@ -21,6 +22,7 @@ struct serve_link {
 	void (*begins)(void *arg); /* a question is about to be carried out */
 	void (*said)(void *arg, bool idle); /* after each round; idle: no question waits for its turn */
 	void (*failed)(void *arg, int error); /* the link is to be ended */
+	pid_t (*fork_placeholder)(void *arg, pid_t pid, int socket); /* has serve_fork_placeholder() called */
 	void *arg;
 };
 
@@ -30,6 +32,10 @@ struct serve_link {
 [[noreturn]] void serve_run(struct serve *s);
 /* Takes note of a question. -EPROTO, -ENOMEM: the link is to be ended. */
 [[nodiscard]] int serve_ask(struct serve *s, const struct wire_files_ask *m);
+
+/* serve_placeholders.c: starts a sibling with that pid, which reports its signals on the socket, and closes the
+ * descriptor `unwanted`. The caller must have CAP_SYS_ADMIN, and block all signals. Returns the pid or -errno. */
+[[nodiscard]] pid_t serve_fork_placeholder(pid_t pid, int socket, int unwanted);
 
 /* serve_leases.c */
 void serve_wanted(struct serve *s); /* SIGIO: somebody wants to write to a file that may be kept */

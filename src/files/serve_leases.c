@@ -38,7 +38,7 @@ void serve_wanted(struct serve *s)
 			want(s, i);
 }
 
-int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
+int serving_dropped(struct serve *s, struct opened *f, const struct wire_files_ask *m, struct wire_files_answer *a)
 {
 	if (atomic_exchange(&f->bars_opens, false) || f->lease != LEASE_NONE)
 		lease_drop(f->fd);
@@ -88,7 +88,7 @@ static int await_tickets(struct serve *s)
 	return 0;
 }
 
-int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a)
+int serving_ticket(struct serve *s, struct opened *f, const struct wire_files_ask *m, struct wire_files_answer *a)
 {
 	int r = f->lease == LEASE_NONE ? -EBUSY : s->tickets ? 0 : await_tickets(s);
 
@@ -96,7 +96,7 @@ int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wi
 		return r;
 	if (!f->secret[0] && getrandom(f->secret, sizeof(f->secret), 0) < 0)
 		return -errno;
-	const struct ticket t = {s->tickets, number, {f->secret[0], f->secret[1]}};
+	const struct ticket t = {s->tickets, m->file, {f->secret[0], f->secret[1]}};
 
 	a->data = (struct wire_bytes){(const uint8_t *)&t, sizeof(t)};
 	r = wire_files_answer_encode(a, s->link.out);

@@ -60,6 +60,7 @@ int serving_take_number(struct serve *s, uint32_t number, struct opened **ret)
 
 void serving_free_number(struct serve *s, uint32_t number)
 {
+	serving_end_placeholder(s->files[number]);
 	s->files[number]->closed = true;
 	s->files[number] = nullptr;
 }

@@ -55,6 +55,7 @@ struct opened {
 	bool closed; /* it has lost its number */
 	enum lease lease; /* the other node may keep its content */
 	uint64_t secret[2]; /* of its ticket; zeros: it has none */
+	struct served_placeholder *placeholder; /* or nullptr */
 };
 
 struct serve {
@@ -118,8 +119,12 @@ void serving_loose(struct serve *s, struct opened *f); /* frees it if nothing ne
 
 /* serve_leases.c; only the first is for a question's function */
 bool serving_lease(int fd); /* takes one, if that tells of every change */
-int serving_dropped(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
-int serving_ticket(struct serve *s, struct opened *f, uint32_t number, struct wire_files_answer *a);
+int serving_dropped(struct serve *s, struct opened *f, const struct wire_files_ask *m, struct wire_files_answer *a);
+int serving_ticket(struct serve *s, struct opened *f, const struct wire_files_ask *m, struct wire_files_answer *a);
+
+/* serve_placeholders.c; these are the loop's */
+int serving_placeholder(struct serve *s, struct opened *f, const struct wire_files_ask *m, struct wire_files_answer *a);
+void serving_end_placeholder(struct opened *f); /* does nothing if the file has none */
 
 /* serve_watch.c */
 serve_fn serve_check;

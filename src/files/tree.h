@@ -75,6 +75,7 @@ struct file {
 	pid_t flocker; /* the thread that has asked for its flock last; 0: none */
 	bool flocked; /* it has that lock */
 	struct lock_owner *owners; /* who have record locks by it */
+	pid_t placeholder_owner; /* the process that has asked for its placeholder; 0: it has none */
 	bool may_lock_dir; /* dir_lock.h */
 	bool lock_is_lost; /* holders.h */
 	uint64_t *slot; /* by which the survivor of holders.h knows of its lock, or nullptr */

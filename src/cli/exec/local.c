@@ -4,6 +4,7 @@
  * Promise: it finds those that the command's words or its script name. Must not: open anything but a regular file.
  */
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,8 @@
 
 constexpr size_t SCRIPT_MAX = 32768;
 constexpr char SEPARATORS[] = " \t\n;|&<>(){}'\"`=:,";
+constexpr char WRAPPERS[] = "@(chrt|env|flock|ionice|nice|nohup|setsid|stdbuf|taskset|time|timeout)";
+constexpr char INTERPRETERS[] = "@(sh|bash|dash|perl|ruby|python*([0-9.]))";
 
 static bool gives_privileges(const char *path, const struct stat *st)
 {
@@ -70,11 +73,12 @@ static int check_word(const char *word, bool may_be_program, struct err *e)
 	return what ? err_set(e, -EXDEV, "%.200s is %s of this node, which another one cannot use", word, what) : 0;
 }
 
-/* The command's pid namespace would hide the other processes, and so a pid file would lock nothing. */
+/* The command's pid namespace would hide the other processes, so such a search would find none. */
 static int check_for_process_search(const char *text, struct err *e)
 {
-	static const char *const searches[] = {"kill -0", "kill -s 0", "os.kill(", "pid_exists(", "ps -p",
-					       "pgrep ",  "pidof ",    "pkill ",   "killall "};
+	static const char *const searches[] = {"kill -0",  "kill -s 0", "os.kill(", "pid_exists(", "ps -p",
+					       "pgrep ",   "pidof ",    "pkill ",   "killall ",    "/proc/$p",
+					       "/proc/$P", "/proc/$(",  "/proc/${", "/proc/%",     "/proc/{"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(searches); i++)
 		if (strstr(text, searches[i]))
@@ -104,18 +108,37 @@ static int check_text(const char *text, struct err *e)
 	return 0;
 }
 
+static bool is_one_of(const char *program, const char *patterns)
+{
+	return fnmatch(patterns, basename(program), FNM_EXTMATCH) == 0;
+}
+
+static bool read_text(const char *path, char text[static SCRIPT_MAX])
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISREG(st.st_mode) && file_read_small(path, text, SCRIPT_MAX) > 0;
+}
+
+static bool is_program(const char *word, char path[static PATH_MAX])
+{
+	struct stat st;
+
+	return find_program(word, path, &st) && S_ISREG(st.st_mode) && st.st_mode & 0111;
+}
+
 const char *exec_read_script(char *const argv[])
 {
 	static char text[SCRIPT_MAX];
-	const char *name = basename(argv[0]);
-	bool is_shell = !strcmp(name, "sh") || !strcmp(name, "bash") || !strcmp(name, "dash");
 	char path[PATH_MAX];
-	struct stat st;
-	bool found = is_shell ? argv[1] && stat(argv[1], &st) == 0 : find_program(argv[0], path, &st);
 
-	if (!found || !S_ISREG(st.st_mode) || file_read_small(is_shell ? argv[1] : path, text, sizeof(text)) <= 0)
-		return "";
-	return is_shell || !strncmp(text, "#!", 2) ? text : "";
+	/* A wrapper runs the first of its arguments that is a program. */
+	while (*argv && is_one_of(*argv, WRAPPERS))
+		for (argv++; *argv && !is_program(*argv, path); argv++)
+			;
+	if (*argv && is_one_of(*argv, INTERPRETERS))
+		return argv[1] && read_text(argv[1], text) ? text : "";
+	return *argv && is_program(*argv, path) && read_text(path, text) && !strncmp(text, "#!", 2) ? text : "";
 }
 
 int exec_check_words(char *const argv[], const char *script, struct err *e)

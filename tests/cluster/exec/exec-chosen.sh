@@ -135,7 +135,34 @@ says "so the child's namesake lives" 0 "" on n1 kill "$child"
 is "signals of children do not interrupt kill()" "" "$(in_dir '$x sh -c "for i in \$(seq 200); do sleep 1780 & all=\"\$all \$!\"; done
 	kill -KILL \$all; wait"')"
 
+cat >holds <<'END'
+import os, signal, sys
+signal.signal(signal.SIGUSR1, lambda *_: open('got', 'w').close())
+with open('p', 'w') as file:
+    file.write(str(os.getpid()))
+os.rename('p', 'pid')
+while not os.path.exists('go'):
+    signal.sigtimedwait([], 0.05)
+END
+cat >finds <<'END'
+$awaits pid
+until kill -0 "$(cat pid)" 2>/dev/null; do sleep 0.05; done
+END
+export holds="$python $PWD/holds" finds="sh $PWD/finds"
+for place in "$work/shared" /run/only-here; do
+	alike "a wrapped program's pid file locks until it ends, in $place" '$x timeout 50 $holds & $finds
+		godwit exec --from n3 $tells 0 $(cat pid); : >go; wait; $tells 0 $(cat pid)'
+done
+alike "signals for that pid reach the program" '$x timeout 50 $holds & $finds
+	kill -USR1 $(cat pid); $awaits got; kill $(cat pid); wait $! 2>/dev/null; echo $?'
+alike "so does SIGKILL" '$x sh -c "$holds 2>/dev/null & wait \$! 2>/dev/null; echo \$?" & $finds; kill -KILL $(cat pid); wait'
+alike "a detached program can be found and ended" '$x sh -c "setsid $holds >/dev/null 2>&1 &"; $finds; kill $(cat pid)
+	while kill -0 $(cat pid) 2>/dev/null; do sleep 0.05; done; echo ended'
+wait_for "no placeholder is left" 30 on n1 sh -c '! pgrep -x godwit-remote'
+
 says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
+echo 'test -d "/proc/$(cat lock)"' >searches
+says "also behind wrappers" 125 "looks for processes" g godwit exec --from n2 nice -n 5 timeout 9 sh searches
 says "a report finds its command in the pid namespace" 0 "try next" g godwit exec --from n2 godwit run --report true
 
 echo "# watches"
@@ -152,8 +179,9 @@ seccomp.seccomp_init.restype = ctypes.c_void_p
 assert seccomp.seccomp_load(ctypes.c_void_p(seccomp.seccomp_init(0x7fff0000))) == 0  # SCMP_ACT_ALLOW
 os.execvp(sys.argv[1], sys.argv[1:])
 END
-says "a further filter still confines" 125 "confined by a seccomp filter" \
-	g godwit exec --from n2 "$python" confined godwit exec --node n3 --dir / true
+# Such a process gets no files either, so it reaches the daemon only while the kernel remembers the path.
+says "a further filter still confines" 125 "" g godwit exec --from n2 "$python" confined godwit exec --node n3 --dir / true
+is "and is refused for that" 1 "$(grep -Ec 'confined by a seccomp filter|Permission denied' "$work/said")"
 is "tail follows what the caller appends" "1 2" "$(in_dir 'echo 1 >log; $x tail -s 0.05 -f log >out 2>/dev/null &
 	until grep -qs 1 out; do sleep 0.05; done; echo 2 >>log; until grep -q 2 out; do sleep 0.05; done; kill $!; cat out' | xargs)"
 
