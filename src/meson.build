@@ -19,7 +19,8 @@ foreach name, parts : programs
     install_dir : places.get(name, helpers_dir))}
 endforeach
 # godwit make has it loaded into make, which knows nothing of sanitizers.
-make_library = shared_library('godwit-make', 'exec/preload.c', 'exec/fresh.c', 'exec/make.c', 'exec/make_rule.c', 'exec/make_tools.c', install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',
+make_library = shared_library('godwit-make', 'cli/make/preload.c', 'cli/make/commands.c', 'cli/make/messages.c', 'cli/make/rule.c', 'exec/fresh.c',
+  include_directories : src_inc, install : true, install_dir : helpers_dir, install_mode : 'rw-r--r--',
   gnu_symbol_visibility : 'hidden', override_options : ['b_sanitize=none'])
 # The target `programs` is the whole product, without the tests.
 everything = [make_library]

@@ -1,5 +1,5 @@
 # What godwit itself needs has no TLS in it: it is started for each command.
-exec_lib = static_library('exec', files('anywhere.c', 'broker.c', 'descriptors.c', 'far.c', 'frames.c', 'fresh.c', 'given.c', 'init.c', 'input.c', 'kills.c', 'make.c', 'make_pid.c', 'make_rule.c', 'make_tools.c', 'mounts.c', 'place.c', 'placeholders.c', 'turns.c', 'view.c'), dependencies : [base_dep, wire_dep], include_directories : src_inc)
+exec_lib = static_library('exec', files('anywhere.c', 'broker.c', 'descriptors.c', 'far.c', 'frames.c', 'fresh.c', 'given.c', 'init.c', 'input.c', 'kills.c', 'mounts.c', 'place.c', 'placeholders.c', 'turns.c', 'view.c'), dependencies : [base_dep, wire_dep], include_directories : src_inc)
 exec_dep = declare_dependency(link_with : exec_lib, dependencies : [base_dep, wire_dep], include_directories : src_inc)
 programs += {'godwit-execd': {'sources': files('execd.c'), 'deps': [exec_dep, link_dep]}}
 executor_commands = files('command.c', 'gate.c', 'streams.c')

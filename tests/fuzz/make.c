@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "exec/make.h"
+#include "cli/make/messages.h"
 #include "input.h"
 
 /* The library's functions are not to take the place of the C library's here. */
@@ -29,7 +29,7 @@
 #define make_connect_now(name) (-ECONNREFUSED)
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 #define __asm__(name)
-#include "exec/preload.c"
+#include "cli/make/preload.c"
 
 #define WORDS 64
 #define ENDS(text) (memchr(text, 0, sizeof(text)) != nullptr)

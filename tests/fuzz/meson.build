@@ -19,7 +19,7 @@ fuzz_targets = {
   'launcher' : {'deps' : [account_dep, launch_dep, privilege_dep, declare_dependency(link_args : ['-Wl,--wrap=spawn_find,--wrap=spawn_zygote'])],
     'objects' : built['godwit-launcher'].extract_objects(launcher_requests)},
   'link' : {'deps' : [link_dep, openssl_dep]},
-  'make' : {'deps' : [exec_dep]},
+  'make' : {'deps' : [cli_dep]},
   'node' : {'deps' : [node_dep, keys_dep, samples_dep, in_memory_dep, declare_dependency(link_args : '-Wl,--wrap=link_peer_name')]},
   'texts' : {'deps' : [node_dep, image_dep, sim_dep], 'objects' : built['godwit-client'].extract_objects(client_key)},
   'wire' : {'deps' : [exec_dep]},

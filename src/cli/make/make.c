@@ -28,7 +28,7 @@
 #include "cli/core/client.h"
 #include "cli/exec/remote.h"
 #include "exec/fresh.h"
-#include "exec/make.h"
+#include "messages.h"
 #include "make.h"
 #include "cli/core/out.h"
 #include "wire/direct.h"

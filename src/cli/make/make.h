@@ -11,7 +11,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cli/core/client.h"
-#include "exec/make.h"
+#include "messages.h"
 
 #define MAKE_LOOK_NS (2 * NSEC_PER_SEC) /* between two looks at the nodes */
 #define MAKE_NODES_MAX 1024
@@ -101,7 +101,7 @@ void make_jobs_close(struct make_jobs *j);
 /* So many commands may run at once from now on. false: too many still do; to be called again when fd can be read. */
 bool make_jobs_set(struct make_jobs *j, unsigned n);
 
-/* stays.c: which recipes ran here because of the rule (exec/make_rule.h), by their programs. */
+/* stays.c: which recipes ran here because of the rule (rule.h), by their programs. */
 #define MAKE_STAYS_MAX 64
 
 struct make_stays {

@@ -7,8 +7,8 @@
 
 #include <stddef.h>
 #include "cli/exec/remote.h"
-#include "exec/make.h"
-#include "exec/make_rule.h"
+#include "messages.h"
+#include "rule.h"
 
 #define RECIPE_NAMES 64
 

@@ -5,7 +5,7 @@
  *
  * make begins no more recipes than may run: its jobserver is ours (jobs.c), and has a token for each CPU here and
  * for each recipe that runs elsewhere. Tools that know no jobserver get a -j that is as large as the cluster, and their
- * recipes wait here. See exec/make.h for what recipes say, and exec/preload.c for how they come here.
+ * recipes wait here. See messages.h for what recipes say, and preload.c for how they come here.
  */
 #include <errno.h>
 #include <fnmatch.h>

@@ -2,4 +2,5 @@ test_cli = executable('test_cli', 'test_cli.c', dependencies : [cli_dep, cmocka_
 test('cli', test_cli, args : cli_man[0], timeout : 60)
 test('recipe', executable('test_recipe', 'test_recipe.c', dependencies : [cli_dep, cmocka_dep]))
 test('make-nodes', executable('test_make_nodes', 'test_make_nodes.c', dependencies : [cli_dep, cmocka_dep]))
+test('make-rule', executable('test_make_rule', 'test_make_rule.c', dependencies : [cli_dep, cmocka_dep]))
 test('top', executable('test_top', 'test_top.c', dependencies : [cli_dep, cmocka_dep]), args : meson.current_source_dir())

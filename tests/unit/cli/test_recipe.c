@@ -13,7 +13,7 @@
 #include <unistd.h>
 #include "cli/make/recipe.h"
 #include "exec/fresh.h"
-#include "exec/make.h"
+#include "cli/make/messages.h"
 
 #define WORDS(...) ((char **)(uintptr_t)(const char *const[]){__VA_ARGS__, nullptr})
 

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * libgodwit-make.so: lets GNU make and ninja start their recipes by "godwit recipe", which finds a node for each.
- * Promise: in any other program, and for whatever is no recipe, the calls do what they did without us; a recipe finds
- * LD_PRELOAD as the user had it. Must not: allocate memory or need anything but libc, for make may have called vfork().
+ * libgodwit-make.so makes GNU make and ninja start their recipes through "godwit recipe", which finds a node for each.
+ * Promise: calls of other programs, and those that start no recipe, are unchanged. A recipe gets the user's own
+ * LD_PRELOAD. Must not: allocate memory or need anything but libc, as make may have called vfork().
  *
- * What stays here by the rule (make_rule.h), make starts itself, and only tells the coordinator, if that says so
- * (MAKE_DIRECT). So it does with a recipe that runs alone and would be placed here.
+ * With MAKE_DIRECT, make itself starts the recipes that must stay (rule.h), and only reports them to the coordinator.
+ * The same holds for a recipe that runs alone and would be placed locally.
  *
- * GODWIT_MAKE is "SOCKET PROGRAM": the coordinator's name, and the path of godwit. No recipes are: what $(shell) runs,
- * whose output make reads from a pipe; and make or ninja themselves, whose recipes are placed each by itself.
- * make hands its jobserver only to those that it holds for a make, so an inheritable one tells them.
+ * GODWIT_MAKE holds the coordinator's name and the path of godwit. Two kinds of command are no recipes: those of
+ * $(shell), whose output make reads from a pipe, and make or ninja themselves, whose recipes are placed one by one.
+ * make passes its jobserver only to a command that it takes for a make, so an inheritable jobserver identifies one.
  *
- * With --sync, what make asks of a file is asked of the server (fresh.h): by that it decides what is to be made.
+ * With --sync, make's stat() calls go to the file server (exec/fresh.h), as they decide what is rebuilt.
  */
 #include <alloca.h>
 #include <dlfcn.h>
@@ -25,9 +25,9 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "fresh.h"
-#include "make.h"
-#include "make_rule.h"
+#include "exec/fresh.h"
+#include "messages.h"
+#include "rule.h"
 
 #define NAME "libgodwit-make.so"
 #define PUBLIC __attribute__((visibility("default")))
@@ -44,15 +44,15 @@ static int (*real_execve)(const char *, char *const *, char *const *);
 static int (*real_execv)(const char *, char *const *);
 static int (*real_execvp)(const char *, char *const *);
 
-static char coordinator[128], program[1024]; /* "" : we do nothing */
+static char coordinator[128], program[1024]; /* These are empty if the library is inactive. */
 static bool is_make, synced, direct, older;
-static int own_level, line = -1; /* line: to the coordinator, for what make starts here itself */
+static int own_level, connection = -1; /* The connection leads to the coordinator. */
 static pid_t own_pid;
 static ino_t own_output; /* the pipe that is make's standard output; 0: it is none */
-static bool next_is_read; /* the latest file actions for posix_spawn() have another pipe for that */
+static bool next_is_read; /* The latest file actions send standard output to a pipe that make reads. */
 extern char **environ;
 
-/* A function pointer from dlsym(3), in the way that POSIX wants it. */
+/* Stores a function pointer from dlsym() in the way that POSIX prescribes. */
 static void find(void *ret, const char *name)
 {
 	void *p = dlsym(RTLD_NEXT, name);
@@ -80,7 +80,7 @@ static bool is_tool(const char *word, size_t n)
 	return false;
 }
 
-/* 0: it is none. */
+/* Returns the inode number of a pipe, or 0 for any other file. */
 static ino_t pipe_of(int fd)
 {
 	struct stat st;
@@ -88,7 +88,7 @@ static ino_t pipe_of(int fd)
 	return fstat(fd, &st) == 0 && S_ISFIFO(st.st_mode) ? st.st_ino : 0;
 }
 
-/* Does make read what is written there? What -O holds back goes to a file. */
+/* Returns true if make reads what is written to fd. The output that -O holds back goes to a file instead. */
 static bool is_read_by_make(int fd)
 {
 	ino_t ino = pipe_of(fd);
@@ -122,7 +122,7 @@ __attribute__((constructor)) static void begin(void)
 	memcpy(program, space + 1, strlen(space + 1) + 1);
 }
 
-/* Has make made its jobserver inheritable? Then what it starts is a make to it. */
+/* Returns true if make has made its jobserver inheritable, as it does for another make. */
 static bool has_jobserver(char *const *env)
 {
 	static const char *const words[] = {"--jobserver-auth=", "--jobserver-fds="};
@@ -139,7 +139,7 @@ static bool has_jobserver(char *const *env)
 	return false;
 }
 
-/* Is there a make among the words of the command, or of the script that a shell is given? */
+/* Returns true if the command, or the script that a shell is given, names a make. */
 static bool names_tool(char *const *argv)
 {
 	for (; *argv; argv++) {
@@ -165,7 +165,7 @@ static bool names_tool(char *const *argv)
 	return false;
 }
 
-/* What the kernel would not execute, make treats in its own way. */
+/* make has its own treatment for files that the kernel would not execute. */
 static bool is_executable(const char *file)
 {
 	unsigned char head[4] = {0};
@@ -185,8 +185,8 @@ static bool is_executable(const char *file)
 }
 
 enum kind {
-	KEPT, /* another make, or anything where we do nothing */
-	LOCAL, /* what $(shell) runs: here, and without us */
+	KEPT, /* The call is unchanged, as for another make. */
+	LOCAL, /* The command runs locally without this library, as for $(shell). */
 	RECIPE,
 };
 
@@ -200,7 +200,9 @@ static bool is_for_shell_function(char *const *env)
 
 static enum kind kind_of(const char *file, char *const *argv, char *const *env)
 {
-	if (!*coordinator || !file || !argv || !argv[0] || !env || (is_make && has_jobserver(env)) || names_tool(argv))
+	if (!*coordinator || !file || !argv || !argv[0] || !env)
+		return KEPT;
+	if ((is_make && has_jobserver(env)) || names_tool(argv))
 		return KEPT;
 	if ((is_make && is_for_shell_function(env)) || !is_executable(file))
 		return LOCAL;
@@ -228,7 +230,7 @@ static void make_argv(char **to, const char *file, char *const *argv)
 	memcpy(to + EXTRA + 1, argv, (n + 1) * sizeof(*argv));
 }
 
-/* With room for what is changed in it. */
+/* Returns the bytes that make_env() needs. */
 static size_t env_size(char *const *env)
 {
 	size_t size = (count(env) + 1) * sizeof(*env);
@@ -239,8 +241,8 @@ static size_t env_size(char *const *env)
 	return size;
 }
 
-/* Takes us out of LD_PRELOAD=..., wherever we stand: fakeroot puts itself before us. false: nothing is left. */
-static bool leave(char *variable)
+/* Removes this library from LD_PRELOAD, in which fakeroot may stand first. Returns false if nothing is left. */
+static bool remove_library(char *variable)
 {
 	char *first = strchr(variable, '=') + 1, *p, *end;
 
@@ -257,8 +259,8 @@ static bool leave(char *variable)
 	return *first;
 }
 
-/* Takes the jobserver out of MAKEFLAGS=..., which was put behind what there was. false: nothing is left. */
-static bool leave_flags(char *variable)
+/* Removes the jobserver from the end of MAKEFLAGS. Returns false if nothing is left. */
+static bool remove_jobserver(char *variable)
 {
 	char *first = strchr(variable, '=') + 1, *p = strstr(first, " --jobserver-auth=");
 
@@ -269,7 +271,7 @@ static bool leave_flags(char *variable)
 	return *first;
 }
 
-/* to: env_size() bytes. What make and ninja are told by us is for no recipe; another make needs most of it. */
+/* Copies the environment to env_size() bytes at `to`, without Godwit's additions. Another make keeps most of them. */
 static void make_env(char **to, char *const *env, bool for_make)
 {
 	char *text = (char *)(to + count(env) + 1);
@@ -285,7 +287,7 @@ static void make_env(char **to, char *const *env, bool for_make)
 		if (!flags && !us)
 			continue;
 		to[-1] = memcpy(text, *env, strlen(*env) + 1);
-		left = flags ? leave_flags(text) : leave(text);
+		left = flags ? remove_jobserver(text) : remove_library(text);
 		text += strlen(text) + 1;
 		to -= !left;
 	}
@@ -300,19 +302,19 @@ static bool runs_alone_here(struct make_note *m)
 
 	if (getpid() != own_pid || waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0)
 		return false;
-	if (line < 0)
-		line = make_connect_now(coordinator);
+	if (connection < 0)
+		connection = make_connect_now(coordinator);
 	*m = (struct make_note){.kind = MAKE_ALONE};
-	if (line > 2 && make_send(line, m) == 0 && poll(&(struct pollfd){line, POLLIN, 0}, 1, ANSWER_MS) == 1 &&
-	    make_receive(line, m) == 1)
+	if (connection > 2 && make_send(connection, m) == 0 &&
+	    poll(&(struct pollfd){connection, POLLIN, 0}, 1, ANSWER_MS) == 1 && make_receive(connection, m) == 1)
 		return m->kind == MAKE_GO;
-	if (line >= 0)
-		(void)close(line); /* a late answer is not to be taken for the next one */
-	line = -1;
+	if (connection >= 0)
+		(void)close(connection); /* a late answer is not to be taken for the next one */
+	connection = -1;
 	return false;
 }
 
-/* Is it to run here, so that nothing need stand between it and make? */
+/* Returns true if make may start the recipe itself, and then fills in the report. */
 static bool stays(struct make_note *m, const char *file, char *const *argv, char *const *env)
 {
 	struct make_rule rule;
@@ -329,21 +331,21 @@ static bool stays(struct make_note *m, const char *file, char *const *argv, char
 	return true;
 }
 
-/* For the summary alone: nobody waits for it, and what is too short to leave (echo, mkdir) is not told, as that would
- * take a good part of its time. What a child of make opens, make does not have: that is for once. */
-static void tell(struct make_note *m, pid_t pid)
+/* Reports a local recipe for the summary. Short ones such as echo are left out, as the report would take much of their
+ * time. A child of make needs a connection of its own. */
+static void report(struct make_note *m, pid_t pid)
 {
 	bool child = getpid() != own_pid;
 	int fd;
 
 	if (m->stays && !*m->why)
 		return;
-	fd = child || line < 0 ? make_connect_now(coordinator) : line;
+	fd = child || connection < 0 ? make_connect_now(coordinator) : connection;
 	m->pid = pid;
 	if (fd > 2)
 		(void)!make_send(fd, m);
 	if (!child && fd > 2)
-		line = fd;
+		connection = fd;
 	else if (fd >= 0)
 		(void)close(fd);
 }
@@ -363,7 +365,7 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 	if (kind == RECIPE && stays(&m, file, argv, variables)) {
 		r = real(pid, file, actions, attr, argv, variables);
 		if (r == 0)
-			tell(&m, *pid);
+			report(&m, *pid);
 		return r;
 	}
 	if (kind == RECIPE) {
@@ -372,7 +374,8 @@ static int spawn(spawn_fn *real, pid_t *pid, const char *file, const posix_spawn
 		if (real_spawn(pid, program, actions, attr, words, variables) == 0)
 			return 0;
 	}
-	return real(pid, file, actions, attr, argv, variables); /* also what our words have made too long */
+	return real(pid, file, actions, attr, argv,
+		    variables); /* The added words may have made the command too long. */
 }
 
 PUBLIC int posix_spawn_file_actions_init(posix_spawn_file_actions_t *actions)
@@ -400,7 +403,7 @@ PUBLIC int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_act
 	return spawn(real_spawnp, pid, file, actions, attr, argv, env);
 }
 
-/* Comes back only when it has failed, or when it is no recipe. */
+/* Returns only after a failure, or if the command is no recipe. */
 static void execute(const char *file, char *const *argv, char *const *env)
 {
 	char **words, **variables;
@@ -411,7 +414,7 @@ static void execute(const char *file, char *const *argv, char *const *env)
 	variables = alloca(env_size(env));
 	make_env(variables, env, false);
 	if (stays(&m, file, argv, variables)) {
-		tell(&m, getpid());
+		report(&m, getpid());
 		(void)execvpe(file, argv, variables);
 		return;
 	}
@@ -459,7 +462,7 @@ static int ask(const char *path, struct stat *st, int flags)
 	PUBLIC int own_##NAME(int version, const char *path, struct stat *st) __asm__(#NAME); \
 	int own_##NAME(int version, const char *path, struct stat *st)                        \
 	{                                                                                     \
-		(void)version; /* there has been one only */                                  \
+		(void)version; /* Only one version has ever existed. */                       \
 		return ask(path, st, flags);                                                  \
 	}
 

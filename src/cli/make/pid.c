@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* See make_pid.h. */
-#include "make_pid.h"
+/* See pid.h. */
+#include "pid.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../base/cleanup.h"
-#include "../base/file.h"
+#include "base/cleanup.h"
+#include "base/file.h"
 
 #define SCRIPT_MAX (4U << 20)
 #define BETWEEN " \t\n;&|()<>`'\""

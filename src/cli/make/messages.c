@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The messages of make.h. Must not: know what is placed where. */
+/* See messages.h. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,10 +7,10 @@
 #include <sys/un.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include "../base/cleanup.h"
-#include "make.h"
+#include "base/cleanup.h"
+#include "messages.h"
 
-/* Also as in SHELL = /usr/bin/env bash. Not a script by that name, as compile.sh. */
+/* Returns true for a shell, also behind env, but not for a script such as compile.sh. */
 static bool begins_with_shell(char *const *w)
 {
 	for (; *w; w++) {
@@ -89,7 +89,7 @@ static int connect_as(const char *name, int flags)
 	if (fd < 0 || connect(fd, (const struct sockaddr *)&sa, len) < 0)
 		return -errno;
 	size = sizeof(peer);
-	/* The kernel's answer: in make, fakeroot has another one. */
+	/* The kernel is asked directly, as fakeroot replaces geteuid() in make. */
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) < 0 || peer.uid != (uid_t)syscall(SYS_geteuid))
 		return -EPERM;
 	return take_fd(&fd);

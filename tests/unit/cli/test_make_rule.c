@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Which recipes may run on another node: src/exec/make_rule.h. The recipes are those that build systems write. */
+/* Which recipes may run on another node: src/cli/make/rule.h. The recipes are those that build systems write. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/cleanup.h"
-#include "exec/make_rule.h"
+#include "cli/make/rule.h"
 
 static char dir[] = "/tmp/godwit-rule-XXXXXX";
 static const char *const made[] = {"src", "src/sub", "build", "build/sub", "build/sub/.deps"};

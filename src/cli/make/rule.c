@@ -1,33 +1,33 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See make_rule.h: what a recipe consists of, also when it is a script.
+ * Parses a recipe for rule.h, also if it is a shell script.
  *
- * Of the language of shells that is read which recipes of compilers have: simple commands, one behind the other, also
- * under conditions, redirections to files, and text that other commands print. Whatever else stands there, such as a
- * background process, a loop, a variable of the environment or the process id, makes the recipe run here.
+ * The parser knows only what the recipes of compilers use: sequences of simple commands, conditions, redirections to
+ * files, and command substitution. Anything else keeps the recipe local, such as a background process, a loop, an
+ * environment variable or the process id.
  */
-#include "make_rule.h"
+#include "rule.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include "../base/cleanup.h"
+#include "base/cleanup.h"
 
 #define DEPTH 4 /* of $(...) and (...) */
 #define VARIABLES 8
 #define SCRIPT "is a script that has to be run to know what it does"
 
 struct script {
-	struct make_look *l;
+	struct make_scan *scan;
 	const char *p;
 	unsigned depth, n_names;
-	char names[VARIABLES][32]; /* variables that it has set itself */
+	char names[VARIABLES][32]; /* the variables that the script has set */
 };
 
 struct word {
 	char text[PATH_MAX];
 	size_t n;
-	bool printed; /* a part of it is what a command has printed, or a variable's */
+	bool printed; /* The word contains a command's output, or a variable. */
 	bool quoted;
 };
 
@@ -38,7 +38,7 @@ static bool refuse(struct script *s)
 	char what[40];
 
 	(void)snprintf(what, sizeof(what), "%.*s", (int)strcspn(s->p, "\n/"), s->p);
-	return make_here(s->l, SCRIPT, what);
+	return make_keep_local(s->scan, SCRIPT, what);
 }
 
 static bool add(struct script *s, struct word *w, char c)
@@ -50,7 +50,7 @@ static bool add(struct script *s, struct word *w, char c)
 	return true;
 }
 
-/* A cd in it lasts up to its end. */
+/* Parses a subshell, at whose end the working directory is restored. */
 static bool subshell(struct script *s, char end)
 {
 	char dir[PATH_MAX];
@@ -58,26 +58,26 @@ static bool subshell(struct script *s, char end)
 
 	if (++s->depth > DEPTH)
 		return refuse(s);
-	(void)snprintf(dir, sizeof(dir), "%s", s->l->dir);
+	(void)snprintf(dir, sizeof(dir), "%s", s->scan->dir);
 	ok = list(s, end);
-	(void)snprintf(s->l->dir, sizeof(s->l->dir), "%s", dir);
+	(void)snprintf(s->scan->dir, sizeof(s->scan->dir), "%s", dir);
 	s->depth--;
 	return ok;
 }
 
-/* ---- what stands for text ---------------------------------------------------------------------------------------- */
+/* ---- words ------------------------------------------------------------------------------------------------------ */
 
-/* The commands between `...` or $(...), whose words become parts of a word. */
+/* Parses a command substitution, whose output becomes part of the word. */
 static bool printed(struct script *s, struct word *w, char end)
 {
-	struct make_tool outer = s->l->tool;
-	bool sub = s->l->sub, ok;
+	struct make_tool outer = s->scan->tool;
+	bool in_substitution = s->scan->in_substitution, ok;
 
-	s->l->tool = (struct make_tool){.kind = TOOL_NONE};
-	s->l->sub = w->printed = true;
+	s->scan->tool = (struct make_tool){.kind = TOOL_NONE};
+	s->scan->in_substitution = w->printed = true;
 	ok = subshell(s, end);
-	s->l->tool = outer;
-	s->l->sub = sub;
+	s->scan->tool = outer;
+	s->scan->in_substitution = in_substitution;
 	return ok && add(s, w, 'x');
 }
 
@@ -89,7 +89,7 @@ static bool variable(struct script *s, struct word *w)
 	char what[40];
 
 	if (*name == '$')
-		return make_here(s->l, "uses its process id", "$$");
+		return make_keep_local(s->scan, "uses its process id", "$$");
 	if (*name == '?' && !braces) {
 		s->p++;
 		return add(s, w, '0');
@@ -101,10 +101,10 @@ static bool variable(struct script *s, struct word *w)
 			return add(s, w, 'x');
 		}
 	(void)snprintf(what, sizeof(what), "$%.*s", n ? (int)n : 1, name);
-	return make_here(s->l, "uses variables that are not its own", what);
+	return make_keep_local(s->scan, "uses variables that are not its own", what);
 }
 
-/* Behind a '$'. */
+/* Parses what follows a '$'. */
 static bool expansion(struct script *s, struct word *w)
 {
 	if (*s->p != '(')
@@ -115,7 +115,7 @@ static bool expansion(struct script *s, struct word *w)
 	return printed(s, w, ')');
 }
 
-/* Behind the first quote, to behind the last one. */
+/* Parses from behind an opening double quote to behind the closing one. */
 static bool in_quotes(struct script *s, struct word *w)
 {
 	bool ok = true;
@@ -146,7 +146,7 @@ static bool word(struct script *s, struct word *w)
 	w->n = 0;
 	w->text[0] = '\0';
 	w->printed = w->quoted = false;
-	while (ok && (c = *s->p) && !strchr(" \t\n;&|<>()", c) && !(c == '`' && s->depth && s->l->sub)) {
+	while (ok && (c = *s->p) && !strchr(" \t\n;&|<>()", c) && !(c == '`' && s->depth && s->scan->in_substitution)) {
 		s->p++;
 		switch (c) {
 		case '\'':
@@ -169,7 +169,7 @@ static bool word(struct script *s, struct word *w)
 		case '`':
 			ok = printed(s, w, '`');
 			break;
-		case '[': /* the command; otherwise names of files that a node may not have heard of yet */
+		case '[': /* Only the command [ is allowed. A pattern may miss files that are new to a node. */
 			ok = !w->n && strchr(" \t", *s->p) ? add(s, w, c) : refuse(s);
 			break;
 		case '*':
@@ -191,13 +191,13 @@ static bool word(struct script *s, struct word *w)
 
 /* ---- commands ---------------------------------------------------------------------------------------------------- */
 
-/* NAME=...: true with *ret, which says whether it may stand there. */
+/* Returns true if the word is an assignment. *ret then says whether the recipe may still leave. */
 static bool assignment(struct script *s, struct word *w, bool *ret)
 {
 	static const char *const harmless[] = {"LC_ALL=", "LANG=", "LC_MESSAGES=", "CCACHE_"};
 	size_t n = strspn(w->text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789");
 
-	if (!n || w->text[n] != '=' || s->l->tool.kind != TOOL_NONE)
+	if (!n || w->text[n] != '=' || s->scan->tool.kind != TOOL_NONE)
 		return false;
 	for (size_t i = 0; i < ARRAY_SIZE(harmless) && strncmp(w->text, "CCACHE_PREFIX", 13) != 0; i++)
 		if (!strncmp(w->text, harmless[i], strlen(harmless[i]))) {
@@ -205,10 +205,12 @@ static bool assignment(struct script *s, struct word *w, bool *ret)
 			return true;
 		}
 	w->text[n] = '\0';
-	/* A variable of the environment may change what commands do; one of the script itself is text. */
-	*ret = strchr(";\n&", *s->p) && w->text[0] >= 'a' && s->n_names < VARIABLES && n < sizeof(*s->names)
-		   ? make_tool_piece(s->l, w->text + n + 1)
-		   : make_here(s->l, SCRIPT, w->text);
+	/* An environment variable may change what commands do, while a shell variable is only text. */
+	bool is_shell_variable = strchr(";\n&", *s->p) && w->text[0] >= 'a';
+	bool fits = s->n_names < VARIABLES && n < sizeof(*s->names);
+
+	*ret = is_shell_variable && fits ? make_tool_piece(s->scan, w->text + n + 1)
+					 : make_keep_local(s->scan, SCRIPT, w->text);
 	if (*ret) {
 		memcpy(s->names[s->n_names], w->text, n);
 		s->names[s->n_names++][n] = '\0';
@@ -216,15 +218,16 @@ static bool assignment(struct script *s, struct word *w, bool *ret)
 	return true;
 }
 
-/* > FILE, < FILE, 2>&1; fd: the digit before it. */
+/* Parses >FILE, <FILE or 2>&1. fd is the descriptor that is redirected. */
 static bool redirection(struct script *s, int fd)
 {
 	const char *begin = s->p;
 	bool output = *s->p++ == '>';
+	/* Appending to a file on NFS may lose what others append. */
+	bool is_plain = *s->p != '<' && *s->p != '>' && *s->p != '(';
 	struct word w;
 
-	if (fd > 2 || *s->p == '<' || *s->p == '>' ||
-	    *s->p == '(') /* appending to a file on NFS may lose what others append */
+	if (fd > 2 || !is_plain)
 		return refuse(s);
 	if (*s->p == '&') {
 		s->p += 2;
@@ -235,23 +238,39 @@ static bool redirection(struct script *s, int fd)
 	}
 	s->p += *s->p == '|';
 	s->p += strspn(s->p, " \t");
-	return word(s, &w) && w.n && (output ? make_tool_output(s->l, w.text) : make_tool_path(s->l, w.text, false));
+	return word(s, &w) && w.n &&
+	       (output ? make_tool_output(s->scan, w.text) : make_tool_path(s->scan, w.text, false));
 }
 
-static bool is_keyword(const struct make_look *l, const struct word *w)
+static bool is_keyword(const struct make_scan *scan, const struct word *w)
 {
 	static const char *const words[] = {"if", "then", "else", "elif", "fi", "!"};
 
 	for (size_t i = 0; i < ARRAY_SIZE(words); i++)
-		if (l->tool.kind == TOOL_NONE && !w->quoted && !strcmp(w->text, words[i]))
+		if (scan->tool.kind == TOOL_NONE && !w->quoted && !strcmp(w->text, words[i]))
 			return true;
 	return false;
 }
 
-/* One simple command, up to what separates it from the next. */
-static bool command(struct script *s)
+static bool command_word(struct script *s)
 {
 	struct word w;
+	bool may_leave;
+
+	if (!word(s, &w))
+		return false;
+	if (is_keyword(s->scan, &w))
+		return true;
+	if (assignment(s, &w, &may_leave))
+		return may_leave;
+	if (s->scan->tool.kind == TOOL_NONE && w.printed) /* The program's name is computed. */
+		return refuse(s);
+	return make_tool_word(s->scan, w.text);
+}
+
+/* Parses one simple command, up to its separator. */
+static bool command(struct script *s)
+{
 	bool ok = true;
 
 	while (ok) {
@@ -260,7 +279,7 @@ static bool command(struct script *s)
 			s->p += 2;
 			continue;
 		}
-		if (!*s->p || strchr("\n;&|)", *s->p) || (*s->p == '`' && s->l->sub))
+		if (!*s->p || strchr("\n;&|)", *s->p) || (*s->p == '`' && s->scan->in_substitution))
 			break;
 		if (*s->p == '(')
 			return refuse(s);
@@ -270,15 +289,12 @@ static bool command(struct script *s)
 			s->p++;
 			ok = redirection(s, s->p[-1] - '0');
 		} else {
-			ok = word(s, &w) &&
-			     (is_keyword(s->l, &w) || assignment(s, &w, &ok) ||
-			      ((s->l->tool.kind || !w.printed || refuse(s)) && make_tool_word(s->l, w.text))) &&
-			     ok;
+			ok = command_word(s);
 		}
 	}
-	if (ok && s->l->tool.kind == TOOL_CD && *s->p == '|' && s->p[1] != '|')
+	if (ok && s->scan->tool.kind == TOOL_CD && *s->p == '|' && s->p[1] != '|')
 		return refuse(s);
-	return ok && make_tool_end(s->l);
+	return ok && make_tool_end(s->scan);
 }
 
 static bool in_parentheses(struct script *s)
@@ -287,7 +303,7 @@ static bool in_parentheses(struct script *s)
 	return subshell(s, ')');
 }
 
-/* Commands up to the end, which is taken, too. */
+/* Parses commands up to and including the character `end`. */
 static bool list(struct script *s, char end)
 {
 	for (;;) {
@@ -301,10 +317,10 @@ static bool list(struct script *s, char end)
 			continue;
 		}
 		if (!*s->p || *s->p == ')' || !(*s->p == '(' ? in_parentheses(s) : command(s)))
-			return s->l->rule->why ? false : refuse(s);
+			return s->scan->rule->why ? false : refuse(s);
 		s->p += strspn(s->p, " \t");
 		if (*s->p == '&' && s->p[1] != '&')
-			return make_here(s->l, "leaves a process behind", "&");
+			return make_keep_local(s->scan, "leaves a process behind", "&");
 		if (*s->p == '&' || *s->p == '|')
 			s->p += 1 + (s->p[1] == *s->p);
 		else if (*s->p && *s->p != end && !strchr(";\n", *s->p))
@@ -316,7 +332,7 @@ static bool list(struct script *s, char end)
 
 /* ---- the whole --------------------------------------------------------------------------------------------------- */
 
-/* Is it SHELL -c SCRIPT, with whatever options? nullptr: it is none. */
+/* Returns the script of `SHELL [OPTION...] -c SCRIPT`, or nullptr for any other command. */
 static const char *script_of(char *const *argv)
 {
 	static const char *const shells[] = {"sh", "bash", "dash"};
@@ -330,21 +346,23 @@ static const char *script_of(char *const *argv)
 		return nullptr;
 	while (argv[n] && (argv[n][0] == '-' || !strcmp(argv[n - 1], "-o") || !strcmp(argv[n - 1], "pipefail")))
 		n++;
-	return argv[n] && !argv[n + 1] && argv[n - 1][0] == '-' && argv[n - 1][1] != '-' && strchr(argv[n - 1], 'c')
-		   ? argv[n]
-		   : nullptr;
+
+	bool is_last_word = argv[n] && !argv[n + 1];
+	bool follows_c = argv[n - 1][0] == '-' && argv[n - 1][1] != '-' && strchr(argv[n - 1], 'c');
+
+	return is_last_word && follows_c ? argv[n] : nullptr;
 }
 
 /* A user who is told of a directory's last name alone would look for it in the makefile. */
-static bool blame_variable(struct make_look *l, const char *assignment)
+static bool blame_variable(struct make_scan *scan, const char *assignment)
 {
-	(void)snprintf(l->rule->what, sizeof(l->rule->what), "%.*s", (int)strcspn(assignment, "="), assignment);
+	(void)snprintf(scan->rule->what, sizeof(scan->rule->what), "%.*s", (int)strcspn(assignment, "="), assignment);
 	return false;
 }
 
-/* Variables by which others take part in what a compiler does. Environment modules set
- * BASH_ENV, which no other shell reads, nor bash by the name of sh. Libtool and Nix's compilers are scripts. */
-static bool environment(struct make_look *l, char *const *env, bool by_bash)
+/* Checks for variables that let other programs take part in a compiler's work. Environment modules set BASH_ENV, which
+ * only bash reads, and not under the name of sh. Libtool and Nix's compilers are bash scripts. */
+static bool environment(struct make_scan *scan, char *const *env, bool by_bash)
 {
 	static const char *const hooks[] = {
 	    "LD_PRELOAD=",          "FAKEROOTKEY=",         "BASH_ENV=",         "LD_AUDIT=",
@@ -355,37 +373,37 @@ static bool environment(struct make_look *l, char *const *env, bool by_bash)
 			continue;
 		for (size_t i = 0; i < ARRAY_SIZE(hooks); i++)
 			if (!strncmp(*env, hooks[i], strlen(hooks[i])) && (*env)[strlen(hooks[i])])
-				return make_here(l, "runs with what belongs to this machine", "") ||
-				       blame_variable(l, *env);
+				return make_keep_local(scan, "runs with what belongs to this machine", "") ||
+				       blame_variable(scan, *env);
 	}
 	return true;
 }
 
 void make_rule(struct make_rule *ret, const char *file, char *const *argv, char *const *env)
 {
-	struct make_look l = {.rule = ret};
-	struct script s = {.l = &l, .p = script_of(argv)};
+	struct make_scan scan = {.rule = ret};
+	struct script s = {.scan = &scan, .p = script_of(argv)};
 	bool ok;
 
 	ret->why = nullptr;
 	ret->what[0] = ret->outputs[0] = '\0';
-	if (!getcwd(l.dir, sizeof(l.dir)) || l.dir[0] != '/') {
-		(void)make_here(&l, "has no directory", argv[0]);
+	if (!getcwd(scan.dir, sizeof(scan.dir)) || scan.dir[0] != '/') {
+		(void)make_keep_local(&scan, "has no directory", argv[0]);
 		return;
 	}
 	for (char *const *v = env; *v; v++)
 		if (!strncmp(*v, "PATH=", 5))
-			l.path = *v + 5;
+			scan.path = *v + 5;
 	if (s.p) {
 		ok = list(&s, '\0');
 	} else {
-		ok = make_tool_word(&l, strchr(file, '/') ? file : argv[0]);
+		ok = make_tool_word(&scan, strchr(file, '/') ? file : argv[0]);
 		for (argv++; ok && *argv; argv++)
-			ok = make_tool_word(&l, *argv);
-		ok = ok && make_tool_end(&l);
+			ok = make_tool_word(&scan, *argv);
+		ok = ok && make_tool_end(&scan);
 	}
-	if (ok && !l.works)
+	if (ok && !scan.works)
 		ret->why = "";
 	else if (ok)
-		(void)environment(&l, env, l.scripts || (s.p && !strcmp(basename(argv[0]), "bash")));
+		(void)environment(&scan, env, scan.scripts || (s.p && !strcmp(basename(argv[0]), "bash")));
 }
