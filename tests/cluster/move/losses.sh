@@ -15,7 +15,7 @@ on_terminal() {
 }
 shows() { wait_for "$1: the terminal says \"$2\"" 60 grep -aq "$2" "$work/$1/terminal"; }
 in_log() { on n1 godwit log "$1" | grep -q "$2"; }
-sleeper="perl -e 'open F, q(>>begun); print F qq(\$\$\n); close F; open F, q(>own); print F \$\$; close F; sleep 1000'"
+sleeper="perl -e 'open F, q(>new); print F \$\$; close F; rename q(new), q(own); sleep 1000'"
 
 # Unlike new files, one without extents ends at 16 GiB, and a seek beyond that is answered ahead.
 late_errors() {
@@ -73,16 +73,16 @@ shepherds() {
 	up 2
 	for case in shep-asked,home,n2 shep-deputy,home,n2 shep-kill-sent,n2,home; do
 		IFS=, read -r point from to <<<"$case"
-		on_terminal "$point" "godwit run --home --pin --retry 1 --repeat-output $sleeper"
+		on_terminal "$point" "godwit run --home --pin --retry 1 $sleeper"
 		[ "$from" = home ] || wait_for "$point: it leaves" 60 on n1 godwit migrate "$pid" "$from"
 		echo "$point:1:kill" >"$work/faults.new" && mv "$work/faults.new" "$work/faults"
 		on n1 godwit migrate "$pid" "$to" >/dev/null 2>&1
 		: >"$work/faults.new" && mv "$work/faults.new" "$work/faults"
 		shows "$point" "was lost.*it begins again"
-		wait_for "$point: a second try" 60 awk 'END { exit NR != 2 }' "$work/$point/begun"
+		wait_for "$point: a second try" 60 grep -qvx "$pid" "$work/$point/own"
 	done
 	expect "losses that were made good are not shown" n1 Cluster '{}' "not r['lost'] and (r['event'] or {}).get('event') != 'lost'"
-	pid=$(tail -n 1 "$work/$point/begun")
+	pid=$(cat "$work/$point/own")
 	wait_for "the second try leaves" 60 on n1 godwit migrate "$pid" n2
 	kill_shepherd
 	shows "$point" "does not begin again, as that was the last try"
@@ -100,7 +100,7 @@ aside late_errors
 aside shepherds
 
 up 2
-on_terminal silent "godwit run --home --pin --patience 10m --retry 1 --repeat-output $sleeper"
+on_terminal silent "godwit run --home --pin --patience 10m --retry 1 $sleeper"
 wait_for "it leaves" 60 on n1 godwit migrate "$pid" n2
 godwit sandbox net cut n2 >/dev/null
 shows silent "n2, where perl (process $pid) computes, has been silent for .* waits 10 minutes.*node forget n2"
