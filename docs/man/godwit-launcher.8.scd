@@ -29,7 +29,7 @@ the daemon's user alone. You never start these helpers by hand:
 	makes a program that writes a file wait until other nodes have stopped reading their copies.
 
 *godwit-watcher*
-	tells a user's *godwit run --retry* which files its command appends to.
+	keeps a user's *godwit run --retry* from repeating what its command appends to files.
 
 *godwit-opener*
 	opens files of shared file systems, and temporary files, for a guest, as the guest's user.

@@ -3,6 +3,7 @@
 #include "threads.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <linux/kcmp.h>
 #include <stdio.h>
@@ -108,6 +109,10 @@ int thread_open_flags(pid_t tid)
 #ifdef __NR_open
 	if (nr == __NR_open)
 		return (int)(args[1] & INT_MAX);
+	if (nr == __NR_creat)
+		return O_WRONLY | O_CREAT | O_TRUNC;
 #endif
+	if (nr == SYS_execve || nr == SYS_execveat)
+		return O_RDONLY;
 	return nr == SYS_openat || nr == SYS_open_by_handle_at ? (int)(args[2] & INT_MAX) : -EINVAL;
 }

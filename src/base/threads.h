@@ -25,8 +25,9 @@ pid_t thread_walk_next_table(struct thread_walk *w);
 [[nodiscard]] ssize_t thread_list(pid_t pid, pid_t **ret);
 
 pid_t thread_process(pid_t tid); /* tid itself if that cannot be found out */
-/* Returns the flags of the open() or openat() in which the thread sleeps. -EAGAIN: the thread runs. -EINVAL: it is in
- * another call, such as openat2(), whose flags lie in its memory, where a page could keep the caller waiting. */
+/* Returns the flags of the open(), openat(), creat() or execve() in which the thread sleeps. -EAGAIN: the thread runs.
+ * -EINVAL: it is in another call, such as openat2(), whose flags lie in its memory, where a page could keep the caller
+ * waiting. */
 [[nodiscard]] int thread_open_flags(pid_t tid);
 
 #endif

@@ -63,7 +63,8 @@ int unfinished_list_new(void)
 	return fd < 0 || fcntl(fd, F_SETFL, O_APPEND) < 0 ? -errno : take_fd(&fd);
 }
 
-/* A file that is also open for reading is a database or the like, whose program expects to be killed. */
+/* A file that is also open for reading, and not for appending, is a database or the like, whose program expects to be
+ * killed. */
 void unfinished_note(pid_t owner, pid_t pid)
 {
 	_cleanup_close_ int list = find_held(owner, nullptr);
@@ -73,7 +74,8 @@ void unfinished_note(pid_t owner, pid_t pid)
 
 	for (int fd; (fd = next_file(descriptors, pid, &st, file.path)) >= 0; (void)close(fd)) {
 		int flags = fcntl(fd, F_GETFL);
-		bool is_output = (flags & O_ACCMODE) == O_WRONLY && st.st_nlink;
+		bool is_output = ((flags & O_ACCMODE) == O_WRONLY || (flags & O_RDWR && flags & O_APPEND)) &&
+				 st.st_nlink;
 		_cleanup_close_ int owners = is_output ? find_held(owner, &st) : -1;
 
 		file.is_appended = flags & O_APPEND;

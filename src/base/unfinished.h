@@ -15,7 +15,8 @@
 
 struct unfinished_file {
 	bool is_appended;
-	bool is_refused; /* The watcher has ended a try that was about to append to what a lost one has left. */
+	bool is_refused; /* The watcher has ended a try that was about to add to what a lost one has left. */
+	bool is_last; /* The watcher has told all of a try. `path` is empty, or says why it may have missed a file. */
 	off_t size_before; /* This is the size when the try first opened it to append, or 0 if that is not known. */
 	char path[PATH_MAX];
 };

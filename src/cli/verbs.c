@@ -136,7 +136,7 @@ const struct cli_verb cli_verbs[] = {
 			"With --repeat-output it does, and standard output and error are left as they are; that suits a command that resumes by itself. "
 			"Output to a terminal or the journal always repeats. The command also "
 			"does not begin again if it would get only a part of its input: if a pipe or terminal has been read from, or if it has inherited a socket "
-			"as input. Files that it opens by itself are left as they are. Without --repeat-output, it does not begin again if a lost process was appending to one, and it exits with 74 if no later try has touched one that was half written.\n\n"
+			"as input. Files that it opens by itself are left as they are. Without --repeat-output, it does not begin again if a lost try has appended to one, or if they could not all be watched. A try is ended before it adds to a file that a lost one may have extended. godwit exits with 74 if no later try has touched one that was half written.\n\n"
 			"With --report, godwit stays as the command's parent, too, and prints the report to standard error. godwit log shows it again.\n\n"
 			"Tools count the processors of this machine only. --wide sets the variables by which make, GNU parallel, ctest and others choose their "
 			"number of processes to what godwit nproc prints. --mpi sets those that let the ranks of MPI talk by sockets, so that they can move; godwit "

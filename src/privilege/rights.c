@@ -23,8 +23,8 @@ static const uint64_t needed[OWN__MAX] = {
     [OWN_AGENT] = TRACER,
     /* To see an opener's flags, to mark any file, to signal a holder, and to end its lease. */
     [OWN_GATE] = RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_DAC_OVERRIDE) | RIGHT(CAP_KILL) | RIGHT(CAP_LEASE),
-    /* To mark a file system, to find its directories by handle, to see an opener's flags, and to end a try. */
-    [OWN_WATCHER] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_DAC_READ_SEARCH) | RIGHT(CAP_SYS_PTRACE) | RIGHT(CAP_KILL),
+    /* To mark a file system, to mark files that the user cannot read, and to see an opener's flags. */
+    [OWN_WATCHER] = RIGHT(CAP_SYS_ADMIN) | RIGHT(CAP_DAC_READ_SEARCH) | RIGHT(CAP_SYS_PTRACE),
     [OWN_INIT] = RIGHT(CAP_CHECKPOINT_RESTORE),
 };
 

@@ -15,6 +15,7 @@
 #include "cli/core/out.h"
 
 #define REPEAT_ADVICE "--repeat-output allows lines to repeat"
+#define NO_WATCHER "no godwit-watcher serves it, as on a node without fanotify"
 
 static constexpr uint64_t WATCHER_NS = 10 * NSEC_PER_SEC;
 
@@ -26,18 +27,10 @@ struct left_file {
 };
 
 static int list = -1, watcher = -1;
+static bool is_watching;
 static struct err objection;
 static off_t list_read;
 static struct left_file *left_files;
-
-void own_files_watch(void)
-{
-	char path[PATH_MAX];
-
-	list = unfinished_list_new();
-	(void)snprintf(path, sizeof(path), "%s/" WATCHER_SOCKET, env_run_dir());
-	watcher = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
-}
 
 static bool is_untouched(const struct left_file *f)
 {
@@ -53,24 +46,6 @@ static bool is_known(const char *path)
 		if (!strcmp(f->path, path) && is_untouched(f))
 			return true;
 	return false;
-}
-
-/* Returns what recv(2) does. The watcher sends only the used part of a record. */
-static ssize_t hear_watcher(struct unfinished_file *ret)
-{
-	*ret = (struct unfinished_file){};
-	return recv(watcher, ret, sizeof(*ret) - 1, MSG_DONTWAIT);
-}
-
-void own_files_begin_try(void)
-{
-	struct unfinished_file answer;
-
-	if (watcher < 0)
-		return;
-	if (sock_send_fd(watcher, "", 1, -1) < 0 || sock_wait(watcher, POLLIN, clock_mono_ns() + WATCHER_NS) < 0 ||
-	    hear_watcher(&answer) <= 0)
-		(void)close(take_fd(&watcher));
 }
 
 static int judge(const struct unfinished_file *file, struct err *e)
@@ -94,34 +69,84 @@ static int judge(const struct unfinished_file *file, struct err *e)
 	return 0;
 }
 
-/* Takes all that the watcher has told of this try, and keeps the first objection to a further one. */
-static void hear_all(void)
+static void object_as_unseen(const char *why)
 {
-	struct unfinished_file file;
-	ssize_t n;
+	if (!objection.code)
+		(void)err_set(&objection, -EBUSY, "it may append to files unseen (%.150s); " REPEAT_ADVICE, why);
+}
 
-	while ((n = hear_watcher(&file)) > 0) {
-		if (file.is_refused)
-			(void)err_set(&objection, -EEXIST, "it was about to append to %.200s again; " REPEAT_ADVICE,
+static void lose_watcher(const char *why)
+{
+	object_as_unseen(why);
+	cleanup_closep(&watcher);
+	watcher = -1;
+}
+
+/* Takes what the watcher has told so far, and keeps the first objection to a further try. Returns true after the last
+ * record of a try. The watcher sends only the used part of a record. */
+static bool hear_watcher(void)
+{
+	while (watcher >= 0) {
+		struct unfinished_file file = {};
+		ssize_t n = recv(watcher, &file, sizeof(file) - 1, MSG_DONTWAIT);
+
+		if (n < 0 && errno == EAGAIN)
+			break;
+		if (n <= 0)
+			lose_watcher(NO_WATCHER);
+		else if (file.is_refused)
+			(void)err_set(&objection, -EEXIST, "it was about to add to %.200s again; " REPEAT_ADVICE,
 				      file.path);
-		else if (!objection.code)
+		else if (file.is_last && *file.path)
+			object_as_unseen(file.path);
+		else if (!file.is_last && !objection.code)
 			(void)judge(&file, &objection);
+		if (file.is_last)
+			return true;
 	}
-	if (watcher >= 0 && (n == 0 || errno != EAGAIN) && !objection.code)
-		(void)err_set(&objection, -EBUSY, "it may have appended to files unseen; " REPEAT_ADVICE);
+	return false;
+}
+
+/* Waits until the watcher has told all that has happened so far. What follows belongs to the next try. */
+static void start_next_try(void)
+{
+	uint64_t deadline = clock_mono_ns() + WATCHER_NS;
+
+	(void)hear_watcher(); /* This leaves room for the answer. */
+	if (watcher < 0 || sock_send_fd(watcher, "", 1, -1) < 0)
+		lose_watcher(NO_WATCHER);
+	while (!hear_watcher() && watcher >= 0)
+		if (sock_wait(watcher, POLLIN, deadline) < 0)
+			lose_watcher("godwit-watcher has not answered for 10 s");
+}
+
+int own_files_watch(struct err *e)
+{
+	char path[PATH_MAX];
+
+	is_watching = true;
+	list = unfinished_list_new();
+	(void)snprintf(path, sizeof(path), "%s/" WATCHER_SOCKET, env_run_dir());
+	watcher = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
+	start_next_try();
+	*e = objection;
+	return e->code;
 }
 
 const char *own_files_refusal(void)
 {
-	hear_all();
-	return objection.code == -EEXIST ? objection.text : nullptr;
+	(void)hear_watcher();
+	if (objection.code == -EEXIST)
+		return objection.text;
+	return is_watching && watcher < 0 ? "godwit-watcher has ended, so that lines may have repeated" : nullptr;
 }
 
 int own_files_allow_retry(struct err *e)
 {
 	struct unfinished_file file;
 
-	hear_all();
+	if (is_watching)
+		start_next_try();
 	for (; !objection.code && pread(list, &file, sizeof(file), list_read) == sizeof(file);
 	     list_read += sizeof(file)) {
 		file.path[sizeof(file.path) - 1] = '\0';

@@ -222,7 +222,7 @@ static bool prepare_next(struct attempt *t, const json_t *lost, unsigned n, unsi
 	return r == 0;
 }
 
-/* The watcher kills only one process of a try that would repeat lines. Returns false if it has not. */
+/* The watcher kills only one process of a try that would repeat lines. Returns false if the try counts. */
 static bool end_if_refused(void)
 {
 	_cleanup_free_ char *why = nullptr;
@@ -232,7 +232,7 @@ static bool end_if_refused(void)
 		return false;
 	(void)end_rest();
 	why = out_safe(refusal);
-	(void)fprintf(stderr, "godwit: the new try is ended, as %s\n", why ?: "lines would repeat");
+	(void)fprintf(stderr, "godwit: the new try fails, as %s\n", why ?: "lines would repeat");
 	return true;
 }
 
@@ -281,10 +281,9 @@ static uint64_t earliest_us(uint64_t real_ns, uint64_t mono_ns)
 static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 {
 	struct err e = {0};
+	bool is_unwatched = again && !cli_given(cx, "repeat-output") && own_files_watch(&e) < 0;
 	pid_t before = 0;
 
-	if (again && !cli_given(cx, "repeat-output"))
-		own_files_watch();
 	(void)prctl(PR_SET_CHILD_SUBREAPER, again > 0);
 	(void)sigaction(LOSS_SIGNAL, &(struct sigaction){.sa_sigaction = on_loss, .sa_flags = SA_SIGINFO | SA_RESTART},
 			nullptr);
@@ -298,11 +297,10 @@ static int try_in_turn(struct cli *cx, unsigned again, retry_begin_fn begin)
 		told_of_loss = false;
 		if (n <= again)
 			(void)!inherited_note(cli_given(cx, "repeat-output"), &t.inherited, &t.unnoted);
-		if (n == 1 && again && inherited_foresee(t.inherited, &e) < 0)
+		if (n == 1 && again && (is_unwatched || inherited_foresee(t.inherited, &e) < 0))
 			(void)fprintf(stderr, "godwit: the command will not begin again if it is lost, as %s\n",
 				      e.text);
 		cut_output_note_start();
-		own_files_begin_try();
 		if (try_once(cx, begin, &t, &e) < 0) {
 			(void)cli_fail(&e);
 			return CLI_SELF;

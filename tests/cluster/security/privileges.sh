@@ -35,7 +35,7 @@ set_config n1 '[node]' 'metrics = :9117'
 godwit sandbox kill n1 daemon
 wait_for "n1 serves metrics" 60 on n1 pgrep -x godwit-metrics
 start retried n1 -u games godwit run --home --pin --retry 1 sleep 1000
-runs n1 godwit-watcher root 1 $DAC_READ_SEARCH $KILL $PTRACE $ADMIN
+runs n1 godwit-watcher games 1 $DAC_READ_SEARCH $PTRACE $ADMIN
 on n1 kill "$pid"
 steady job n1 -u games
 wait_for "a process is away" 60 on n1 godwit migrate "$pid" n2

@@ -26,7 +26,7 @@ PROGRAMS = {
     'AGENT': ('godwit-agent', '', 'chdir clone3 fsconfig fsmount fsopen futex_wake mkdir mount pivot_root rmdir setgroups setns setresgid setresuid '
                                   'umount2 unshare userfaultfd'),
     'GATE': ('godwit-gate', '', 'epoll_create1 fanotify_init getrlimit prlimit64 signalfd4'),
-    'WATCHER': ('godwit-watcher', '', 'epoll_create1 fanotify_init getrlimit prlimit64'),
+    'WATCHER': ('godwit-watcher', '', 'clone3 epoll_create1 fanotify_init getrlimit prlimit64 setgroups setresgid setresuid'),
     'OPENER': ('godwit-opener', '', 'setresgid setresuid'),
 }
 GROUPS = {'TRACERS': 'SHEPHERD AGENT', 'SERVERS': 'DAEMON FILES SHEPHERD AGENT', 'ALL': ' '.join(PROGRAMS)}
