@@ -10,6 +10,7 @@
 #include "child_start.h"
 #include "events.h"
 #include "home/cache/cache.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/absent.h"
 #include "home/core/child.h"
 #include "home/core/deputy.h"
@@ -36,7 +37,6 @@
 #include "home/task/threads.h"
 #include "home/transport/heartbeat.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
 #include "orders.h"
 
 #include <assert.h>

@@ -13,6 +13,7 @@
 #include "end.h"
 #include "child_start.h"
 #include "home/cache/cache.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/child.h"
 #include "home/core/daemon.h"
 #include "home/core/deputy.h"
@@ -29,7 +30,6 @@
 #include "home/task/exec.h"
 #include "home/task/preexec.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
 
 #include <assert.h>
 #include <errno.h>

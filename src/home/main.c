@@ -11,6 +11,7 @@
 #include "home/call/procfs.h"
 #include "home/checkpoint/checkpoint.h"
 #include "home/checkpoint/rollback.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "home/core/fate.h"
 #include "home/core/home_request.h"
@@ -42,7 +43,6 @@
 #include "home/time/coarse_clock.h"
 #include "home/transport/heartbeat.h"
 #include "home/transport/stats.h"
-#include "home/undo/undo.h"
 #include "orders.h"
 
 #include <errno.h>

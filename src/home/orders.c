@@ -7,6 +7,7 @@
 #include "orders.h"
 #include "home/checkpoint/checkpoint.h"
 #include "home/checkpoint/disk.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/child.h"
 #include "home/core/fate.h"
 #include "home/core/transfer.h"
@@ -23,10 +24,10 @@
 #include "home/move/leave.h"
 #include "home/move/pause.h"
 #include "home/move/relay.h"
+#include "home/spill/rounds.h"
 #include "home/spill/spill.h"
 #include "home/transport/heartbeat.h"
 #include "home/transport/stats.h"
-#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -81,6 +82,17 @@ static void target_lost(const struct shepherd *s, const struct wire_helper_move 
 			 s->host[0] ? "on " : "at home", s->host);
 }
 
+/* Returns 1 if the move has to wait for the next host. */
+static int move_to_next_host(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
+{
+	_cleanup_link_ struct link *to = nullptr;
+	int r = relay_connect(s, m, &to, e);
+
+	if (r == 0)
+		r = spill_all(s, e);
+	return r != 0 ? r : relay_move(s, m, take_ptr(to), e);
+}
+
 /* Tries any move except a return home. A dry run only finds out how much would travel. Returns 1 if the move has to
  * wait. */
 static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct err *e)
@@ -90,7 +102,7 @@ static int try_move(struct shepherd *s, const struct wire_helper_move *m, struct
 	if (!m->dry_run && wire_str_equal(m->host, HOST_DISK))
 		return disk_freeze(s, e);
 	if (!m->dry_run)
-		return s->host[0] ? shepherd_go_on(s, m, e) : shepherd_leave_home(s, m, e);
+		return s->host[0] ? move_to_next_host(s, m, e) : shepherd_leave_home(s, m, e);
 	if (!s->host[0])
 		r = shepherd_leave_home(s, m, e);
 	s->move_bytes = s->host[0] ? s->rss : s->facts.dirty_bytes;

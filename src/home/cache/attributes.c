@@ -9,7 +9,7 @@
  */
 #include "attributes.h"
 #include "home/core/deputy.h"
-#include "home/undo/inputs.h"
+#include "home/checkpoint/undo/inputs.h"
 #include "home/core/lookup.h"
 #include "home/core/idmap.h"
 #include "dentries.h"

@@ -7,6 +7,7 @@
 #include "finish.h"
 #include "calls.h"
 #include "home/cache/cache.h"
+#include "home/checkpoint/undo/effects.h"
 #include "home/core/buffers.h"
 #include "home/core/daemon.h"
 #include "home/core/deputy.h"
@@ -26,7 +27,6 @@
 #include "home/signal/stop.h"
 #include "home/task/exec.h"
 #include "home/task/maxrss.h"
-#include "home/undo/effects.h"
 #include "procfs.h"
 #include "restart.h"
 

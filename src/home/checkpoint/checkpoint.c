@@ -6,7 +6,7 @@
  */
 #include "checkpoint.h"
 #include "home/core/deputy.h"
-#include "home/undo/undo.h"
+#include "undo/undo.h"
 #include "home/loan/loans.h"
 #include "home/move/relay.h"
 #include "home/spill/spill.h"

@@ -3,7 +3,7 @@
 #ifndef GODWIT_HOME_CHECKPOINT_H
 #define GODWIT_HOME_CHECKPOINT_H
 
-#include "home/undo/undo.h"
+#include "undo/undo.h"
 #include "schedule.h"
 
 /* What the process was when its image was taken. */

@@ -25,8 +25,8 @@
 #include "image_file.h"
 #include "home/core/home_request.h"
 #include "home/core/transfer.h"
-#include "home/move/spill_rounds.h"
 #include "home/signal/stop.h"
+#include "home/spill/rounds.h"
 
 #include "base/clock.h"
 #include "base/log.h"

@@ -3,7 +3,7 @@
 #ifndef GODWIT_HOME_SAFETY_H
 #define GODWIT_HOME_SAFETY_H
 
-#include "home/undo/undo.h"
+#include "undo/undo.h"
 
 void safety_tell(struct shepherd *s); /* HELPER_SAFETY; if godwitd is busy, it remains untold */
 void safety_tell_changes(struct shepherd *s); /* The same, if godwitd's idea is out of date. */

@@ -10,9 +10,9 @@
 #include "home/core/deputy.h"
 #include "home/core/mailbox.h"
 #include "home/loan/loans.h"
-#include "home/undo/appends.h"
-#include "home/undo/inputs.h"
-#include "home/undo/undo.h"
+#include "undo/appends.h"
+#include "undo/inputs.h"
+#include "undo/undo.h"
 
 #include <dirent.h>
 #include <errno.h>

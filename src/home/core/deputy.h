@@ -100,7 +100,7 @@ struct deputy {
 		struct loan_steps loan; /* This is valid in CALL_POSTED, and until the result is taken. */
 		unsigned met; /* In CALL_POSTED and CALL_MADE, these are bits of enum call_event. */
 		bool has_run; /* The call has left the kernel at least once, and may have written into its buffers. */
-		bool appends; /* The call is a write whose result undo/undo.c waits for. */
+		bool appends; /* The call is a write whose result checkpoint/undo/undo.c waits for. */
 		/* These are valid in CALL_DONE. */
 		bool not_entered; /* A signal came first when the call was last about to be entered. */
 		int64_t result;

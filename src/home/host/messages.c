@@ -9,6 +9,7 @@
 #include "home/call/dispatch.h"
 #include "home/call/object_access.h"
 #include "home/call/procfs.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/fate.h"
 #include "home/core/home_request.h"
 #include "home/loan/loans.h"
@@ -29,7 +30,6 @@
 #include "home/transport/heartbeat.h"
 #include "home/transport/link.h"
 #include "home/transport/stats.h"
-#include "home/undo/undo.h"
 #include "next_host.h"
 #include "ping.h"
 #include "room.h"
@@ -111,7 +111,7 @@ static const struct message {
 	int (*handler)(struct shepherd *s, const uint8_t *body, size_t n);
 	/* Without either handler, the message is for the code that waits for the image. */
 	int (*whole)(struct shepherd *s, const struct wire_header *h, const uint8_t *body);
-	/* This is the effect on a checkpoint. With EFFECT_NONE, the handler judges that itself: undo/effects.h. */
+	/* This is the effect on a checkpoint. With EFFECT_NONE, the handler judges that itself. */
 	enum effect effect;
 } messages[] = {
     {WIRE_CALL, RUNS, call_receive, .effect = EFFECT_NONE},

@@ -7,7 +7,7 @@
  */
 #include "channel.h"
 #include "direct.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 #include "peers.h"
 
 #include <errno.h>

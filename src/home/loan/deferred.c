@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Calls that the host has answered and the deputy has yet to make; see deferred.h. */
 #include "deferred.h"
+#include "home/checkpoint/undo/effects.h"
 #include "home/core/deputy.h"
-#include "home/undo/effects.h"
 #include "lent.h"
 #include "home/signal/stop.h"
 

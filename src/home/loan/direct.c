@@ -12,8 +12,8 @@
  * anew when it has it back; it offers none that the process has locked, mapped or opened twice.
  */
 #include "direct_table.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
-#include "home/undo/undo.h"
 #include "lent.h"
 #include "late_errors.h"
 #include "deferred.h"

@@ -8,8 +8,8 @@
 #include "lent.h"
 #include "home/core/deputy.h"
 #include "direct.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/lookup.h"
-#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -9,7 +9,7 @@
 #include "late_errors.h"
 #include "home/core/deputy.h"
 #include "far_writes.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/tty_notice.h"
 #include "home/core/daemon.h"
 

@@ -8,7 +8,7 @@
 #include "direct.h"
 #include "lent.h"
 #include "temporary.h"
-#include "home/undo/inputs.h"
+#include "home/checkpoint/undo/inputs.h"
 #include "home/transport/link.h"
 #include "home/shm/exclusive_shm.h"
 #include "direct_table.h"

@@ -10,10 +10,10 @@
  */
 #include "lent.h"
 #include "direct.h"
-#include "home/undo/effects.h"
-#include "home/undo/inputs.h"
+#include "home/checkpoint/undo/effects.h"
+#include "home/checkpoint/undo/inputs.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "reply.h"
 #include "home/transport/stats.h"

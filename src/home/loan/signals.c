@@ -16,13 +16,13 @@
  */
 #include "signals.h"
 #include "direct.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
 #include "home/core/mailbox.h"
 #include "home/signal/actions.h"
 #include "home/signal/lent_mask.h"
 #include "home/signal/signals.h"
 #include "home/signal/stop.h"
-#include "home/undo/undo.h"
 #include "lent.h"
 #include "loans.h"
 

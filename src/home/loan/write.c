@@ -10,7 +10,7 @@
  */
 #include "lent.h"
 #include "channel.h"
-#include "home/undo/effects.h"
+#include "home/checkpoint/undo/effects.h"
 #include "home/shm/exclusive_shm.h"
 #include "home/core/deputy.h"
 #include "direct.h"

@@ -13,6 +13,7 @@
  * overwritten.
  */
 #include "precopy.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/absent.h"
 #include "home/core/buffers.h"
 #include "home/core/child.h"
@@ -22,7 +23,6 @@
 #include "home/signal/stop.h"
 #include "home/spill/spill.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
 #include "mappings.h"
 #include "postcopy.h"
 

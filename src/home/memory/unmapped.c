@@ -9,8 +9,8 @@
  * if the trip takes WRITER_NS.
  */
 #include "unmapped.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
-#include "home/undo/undo.h"
 #include "leases.h"
 #include "home/transport/link.h"
 #include "map.h"

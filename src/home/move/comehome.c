@@ -12,6 +12,7 @@
 #include "home/call/partial_io.h"
 #include "home/call/procfs.h"
 #include "home/call/restart.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/absent.h"
 #include "home/core/daemon.h"
 #include "home/core/deputy.h"
@@ -34,7 +35,6 @@
 #include "home/task/maxrss.h"
 #include "home/time/coarse_clock.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
 #include "retry.h"
 
 #include <errno.h>

@@ -5,9 +5,9 @@
  * waiting for what the shepherd has left to do.
  */
 #include "exit.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "home/host/status.h"
-#include "home/undo/undo.h"
 #include "linger.h"
 #include "pause.h"
 

@@ -5,7 +5,7 @@
  * goes on as if nothing had been asked. Must not: read the image.
  */
 #include "freeze_guest.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/loan/loans.h"
 #include "home/host/messages.h"
 #include "home/host/room.h"

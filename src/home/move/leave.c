@@ -14,6 +14,7 @@
 #include "freeze.h"
 #include "home/call/procfs.h"
 #include "home/call/restart.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
 #include "home/core/fate.h"
 #include "home/core/transfer.h"
@@ -29,7 +30,6 @@
 #include "home/spill/spill.h"
 #include "home/time/coarse_clock.h"
 #include "home/transport/heartbeat.h"
-#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <limits.h>

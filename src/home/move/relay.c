@@ -27,7 +27,6 @@
 #include "home/core/transfer.h"
 #include "home/host/status.h"
 #include "home/host/watch.h"
-#include "spill_rounds.h"
 #include "home/signal/stop.h"
 
 #include <errno.h>
@@ -219,19 +218,19 @@ static void change_host(struct shepherd *s, struct link *to, bool left)
 	}
 }
 
-int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
+int relay_connect(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
 {
-	_cleanup_link_ struct link *to = nullptr;
-	bool left = false;
 	int r = leases_take_again(s, e);
 
-	if (r == 0)
-		r = next_host_link(s, order, &to, e);
-	if (r != 0)
-		return r;
-	r = spill_all(s, e);
-	if (r == 0)
-		r = stop_for_host(s, spill_forbids_postcopy(s) ? FREEZE_WHOLE : FREEZE_POSTCOPY, e);
+	return r < 0 ? r : next_host_link(s, order, ret, e);
+}
+
+int relay_move(struct shepherd *s, const struct wire_helper_move *order, struct link *next, struct err *e)
+{
+	_cleanup_link_ struct link *to = next;
+	bool left = false;
+	int r = stop_for_host(s, spill_forbids_postcopy(s) ? FREEZE_WHOLE : FREEZE_POSTCOPY, e);
+
 	if (r < 0)
 		return r;
 	link_be_impatient(to, true); /* a target that falls silent must not hold a frozen guest */

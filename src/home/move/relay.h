@@ -5,8 +5,12 @@
 
 #include "home/core/shepherd.h"
 
-/* 1: not yet; see next_host_link(). */
-[[nodiscard]] int shepherd_go_on(struct shepherd *s, const struct wire_helper_move *order, struct err *e);
+/* Opens the link to the host that the order names. Returns 1 if that host is not ready yet: see next_host_link(). */
+[[nodiscard]] int relay_connect(struct shepherd *s, const struct wire_helper_move *order, struct link **ret,
+				struct err *e);
+/* Moves the guest to that host, and takes over its link `next` whatever the result. */
+[[nodiscard]] int relay_move(struct shepherd *s, const struct wire_helper_move *order, struct link *next,
+			     struct err *e);
 bool shepherd_may_stop_guest(const struct shepherd *s); /* nothing else is under way */
 /* For an image that is not to come home. After an error the guest goes on. */
 [[nodiscard]] int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e);

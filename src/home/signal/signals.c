@@ -18,6 +18,7 @@
  * so a signal that comes in between waits until the call is made.
  */
 #include "signals.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/buffers.h"
 #include "home/core/deputy.h"
 #include "home/core/disposition.h"
@@ -25,7 +26,6 @@
 #include "home/core/home_request.h"
 #include "home/core/mailbox.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
 #include "ignored_signals.h"
 #include "stop.h"
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Gives a guest its spilled pages back, and orders keepers for them. move/spill_rounds.c takes the pages from the
- * guest.
+ * Gives a guest its spilled pages back, and orders keepers for them. rounds.c takes the pages from the guest.
  * Must not: let the process come home where it does not fit.
  */
 #include "spill.h"

@@ -6,7 +6,7 @@
 #include "home/core/shepherd.h"
 #include "image/missing.h"
 
-/* Only spill.c and move/spill_rounds.c write this. */
+/* Only spill.c and rounds.c write this. */
 struct spill {
 	struct store
 	    *store; /* The store exists from the first round until the process is at home; otherwise nullptr. */

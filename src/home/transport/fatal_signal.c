@@ -4,10 +4,10 @@
  * Must not: deliver any other signal, or end a process that is stopped or in execve().
  */
 #include "fatal_signal.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
 #include "home/core/disposition.h"
 #include "home/core/fate.h"
-#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <signal.h>

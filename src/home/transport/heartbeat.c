@@ -5,10 +5,10 @@
  * host in which the shepherd itself was stalled.
  */
 #include "heartbeat.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "home/core/fate.h"
 #include "home/core/tty_notice.h"
-#include "home/undo/undo.h"
 
 #include <assert.h>
 #include <stdio.h>

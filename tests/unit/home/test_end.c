@@ -32,7 +32,7 @@
 #include "home/task/exec.h"
 #include "home/task/preexec.h"
 #include "home/transport/link.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 
 static struct {
 	char did[200];

@@ -47,7 +47,7 @@
 #include "home/transport/fatal_signal.h"
 #include "home/transport/heartbeat.h"
 #include "home/transport/stats.h"
-#include "home/undo/undo.h"
+#include "home/checkpoint/undo/undo.h"
 
 static struct {
 	char did[400], end[300];

@@ -21,7 +21,7 @@
 #include "home/loan/loans.h"
 #include "home/move/admit.h"
 #include "home/move/comehome.h"
-#include "home/move/spill_rounds.h"
+#include "home/spill/rounds.h"
 #include "home/orders.h"
 #include "home/signal/jobctl.h"
 #include "home/step.h"

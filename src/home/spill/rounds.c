@@ -1,20 +1,20 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Drives the rounds in which a guest gives up pages (guest/spill/spill.c). spill/spill.c gives them back.
+ * Drives the rounds in which a guest gives up pages (guest/spill/spill.c). spill.c gives them back.
  * Promise: the guest drops a page only when the store has it. If the store is full, the process is evicted like any
  * other.
  */
-#include "spill_rounds.h"
+#include "rounds.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "home/core/fate.h"
 #include "home/core/home_request.h"
 #include "home/host/messages.h"
 #include "home/host/room.h"
 #include "home/memory/postcopy.h"
-#include "home/spill/spill.h"
-#include "home/spill/store.h"
-#include "home/undo/undo.h"
-#include "relay.h"
+#include "home/move/relay.h"
+#include "spill.h"
+#include "store.h"
 
 #include <errno.h>
 #include <string.h>

@@ -45,7 +45,7 @@ struct undo_signal {
 	siginfo_t info;
 };
 
-/* Only this folder and src/home/checkpoint write the journal. */
+/* Only the files below src/home/checkpoint write the journal. */
 struct undo {
 	enum {
 		UNDO_IDLE, /* No call is judged. */
