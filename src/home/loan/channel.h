@@ -100,6 +100,8 @@ void offers_forget(struct channels *all);
 /* channels.c */
 [[nodiscard]] int channel_lend(struct deputy *d, struct channel *like); /* 1: it is offered, and has like's stream */
 [[nodiscard]] int channel_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
+void channel_recalled(struct shepherd *s, struct loan *l);
+void channel_release(struct shepherd *s, struct loan *l);
 [[nodiscard]] int channel_taken(struct shepherd *s, const uint8_t *body, size_t n); /* CHANNEL_TAKEN */
 [[nodiscard]] int channels_recall_writing(struct shepherd *s);
 [[nodiscard]] int channels_before_signal(struct shepherd *s);

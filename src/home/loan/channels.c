@@ -174,6 +174,16 @@ static void free_channel(struct shepherd *s, struct channel *c)
 	free(c);
 }
 
+void channel_recalled(struct shepherd *s, struct loan *l)
+{
+	s->loans->channels->news = true;
+}
+
+void channel_release(struct shepherd *s, struct loan *l)
+{
+	free_channel(s, (struct channel *)l);
+}
+
 int channel_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t)
 {
 	struct channel *c = (struct channel *)l;
@@ -232,10 +242,7 @@ bool channels_any_writing(const struct shepherd *s)
 void channels_forget(struct shepherd *s)
 {
 	struct channels *all = s->loans->channels;
-	struct channel *c;
 
-	for (size_t i = 0; (c = channel_next(s, &i));)
-		free_channel(s, c);
 	watches_forget(all);
 	offers_forget(all);
 	stream_forget();

@@ -67,13 +67,16 @@ struct direct *direct_new(void)
 	return all;
 }
 
+/* The lease of a temporary file is not given up, because in a child's shepherd it is still the parent's. */
+void direct_release(struct shepherd *s, struct loan *l)
+{
+	remove_file(s, (struct direct_file *)l);
+}
+
 void direct_forget(struct shepherd *s)
 {
 	struct direct *all = s->loans->direct;
-	struct direct_file *f;
 
-	for (size_t i = 0; (f = next_file(s, &i));)
-		remove_file(s, f); /* a maker's shepherd keeps its lease */
 	all->passed = 0;
 	all->wants_turn = false;
 	memset(all->hosts, 0, sizeof(all->hosts));
@@ -394,17 +397,9 @@ int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose
 	return r < 0 ? r : shepherd_send(s);
 }
 
-void direct_broken(struct shepherd *s)
+bool direct_temporary_must_end(struct shepherd *s, struct loan *l, enum loan_check check)
 {
-	struct direct_file *f;
-	bool any = false;
-
-	for (size_t i = 0; (f = next_file(s, &i));) {
-		if (f->kind == DIRECT_TEMPORARY && fcntl(f->own, F_GETLEASE) != F_WRLCK)
-			any |= loan_recall(s, &f->loan) == 0;
-	}
-	if (any)
-		(void)!shepherd_send(s);
+	return fcntl(((struct direct_file *)l)->own, F_GETLEASE) != F_WRLCK;
 }
 
 int direct_content(struct shepherd *s, const uint8_t *body, size_t n)

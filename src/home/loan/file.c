@@ -221,7 +221,7 @@ int files_offer(struct deputy *d, int64_t ret)
 	if (r == 0 && (ret == -ENOSPC || sysc_stores(d->call.m.nr))) /* writing ahead counts on free space */
 		r = loans_review(s);
 	if (r == 0)
-		r = reads_before_news(s);
+		r = loans_check_positions(s);
 	if (r == 0)
 		r = direct_offer(d, ret);
 	if (r < 0 || shepherd_moves(s) || !loans_are_allowed(s))
@@ -273,12 +273,29 @@ int file_served(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
+int files_synced(struct shepherd *s, struct loan *l, const struct wire_loan_sync *m)
+{
+	struct shepherd_file *f = file_of(l);
+
+	if (m->what == LOAN_SYNC_CLOEXEC)
+		return deferred_add(s, (struct owed_call){SYS_fcntl, l->fd, {F_SETFD, FD_CLOEXEC}});
+	if (m->what != LOAN_SYNC_POSITION)
+		return -EPROTO;
+	return f->waiters.n ? reads_position_told(s, f, m->value) : writes_position_told(s, f, m->value);
+}
+
+void files_recalled(struct shepherd *s, struct loan *l)
+{
+	file_of(l)->recalled_ns = clock_mono_ns();
+}
+
+void files_release(struct shepherd *s, struct loan *l)
+{
+	lent_remove(s, file_of(l));
+}
+
 void files_forget(struct shepherd *s)
 {
-	struct shepherd_file *f;
-
-	for (size_t i = 0; (f = lent_next(s, LOANS_FILES, &i));)
-		lent_remove(s, f);
 	reserves_forget(s);
 	long_call_forget(s);
 	free(s->loans->owed);

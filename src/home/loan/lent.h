@@ -15,6 +15,13 @@
 #define LOANS_FILES (LOANS_OF(LOAN_READ) | LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN))
 #define FILE_SILENT_NS (FILE_TERM_NS + 2 * NSEC_PER_SEC) /* by then a silent host has stopped using a file */
 
+/* The occasions on which home checks whether it still gives a loan's guarantee. */
+enum loan_check {
+	LOAN_CHECK_LEASE = 1 << 0, /* Another process may be waiting for a lease. */
+	LOAN_CHECK_POSITION = 1 << 1, /* The guest is about to learn something, and a shared position may have moved. */
+	LOAN_CHECK_REVIEW = 1 << 2, /* A ping is due, or a call may have used up free space. */
+};
+
 /* What a file's blocks are charged to. Without quotas, only the device counts. */
 struct account {
 	dev_t dev;
@@ -120,6 +127,7 @@ bool loan_enter(struct shepherd *s, struct loan *l); /* gives it its id. False: 
 [[nodiscard]] int loan_grant(struct deputy *d, const struct loan *l, const struct loan_tags *t); /* before the REPLY */
 [[nodiscard]] int loan_recall(struct shepherd *s, struct loan *l); /* once; goes with what is sent next */
 [[nodiscard]] int loans_recall(struct shepherd *s, unsigned kinds);
+[[nodiscard]] int loans_check_positions(struct shepherd *s); /* Recalls the loans that fail LOAN_CHECK_POSITION. */
 
 /* file.c */
 struct shepherd_file *lent_add(struct shepherd *s, struct shepherd_file f); /* nullptr: it cannot be lent */
@@ -127,6 +135,9 @@ bool files_is_lent(const struct shepherd *s, int fd); /* the deputy's position o
 uint32_t files_system_of(const struct shepherd *s, int fd); /* as file_systems_type() */
 [[nodiscard]] int files_offer(struct deputy *d, int64_t ret);
 [[nodiscard]] int files_returned(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
+[[nodiscard]] int files_synced(struct shepherd *s, struct loan *l, const struct wire_loan_sync *m);
+void files_recalled(struct shepherd *s, struct loan *l);
+void files_release(struct shepherd *s, struct loan *l);
 [[nodiscard]] int file_served(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_SERVED */
 void files_forget(struct shepherd *s);
 void lent_give_up(struct shepherd_file *f);
@@ -146,15 +157,15 @@ void reads_describe(struct shepherd *s, int fd); /* if that is lent for reading 
 [[nodiscard]] int reads_offer_old(struct deputy *d, int fd); /* one that was not lent at its open() */
 [[nodiscard]] int reads_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position);
 bool reads_could_lease(const struct shepherd *s, int fd);
-void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f);
-[[nodiscard]] int reads_before_news(struct shepherd *s);
-void reads_broken(struct shepherd *s); /* SIGIO */
+bool reads_must_end(struct shepherd *s, struct loan *l, enum loan_check check);
+void reads_recalled(struct shepherd *s, struct loan *l);
 [[nodiscard]] int file_asked(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_ASK */
 [[nodiscard]] int file_guessed(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_GUESS */
 
 /* readahead.c */
 [[nodiscard]] int scans_offer_written(struct deputy *d, int fd); /* if it is open for writing. 1: it is offered */
 [[nodiscard]] int scans_offer_read(struct deputy *d, int fd, bool own_position); /* one that has got no lease */
+bool scans_must_end(struct shepherd *s, struct loan *l, enum loan_check check);
 bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint64_t at, struct wire_bytes read);
 
 /* write.c */
@@ -167,6 +178,7 @@ bool writes_cannot_fail(const struct shepherd *s, int own, struct stat *ret); /*
 [[nodiscard]] int writes_tell_position(struct deputy *d); /* behind a call that has succeeded */
 [[nodiscard]] int writes_offer_new(struct deputy *d, int fd, uint64_t flags); /* at its open() */
 [[nodiscard]] int writes_position_told(struct shepherd *s, struct shepherd_file *f, uint64_t position);
+bool writes_must_end(struct shepherd *s, struct loan *l, enum loan_check check);
 bool files_any_ahead(const struct shepherd *s); /* may the host answer writes by some descriptor? */
 [[nodiscard]] int files_recall_ahead(struct shepherd *s); /* before a REPLY: soon it may not */
 [[nodiscard]] int file_written(struct shepherd *s, const uint8_t *body, size_t n); /* FILE_WRITE */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The table of loans: ids, grants, recalls, and who takes each kind back.
+ * The table of loans: ids, grants and recalls, what each kind supplies, and which events reach it.
  * Promise: the host can return or change only what it has got. Must not: decide what is lent.
  */
 #include "deferred.h"
@@ -14,19 +14,58 @@
 #include "direct_table.h"
 #include "home/signal/lent_mask.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <sys/syscall.h>
+#include <sys/param.h>
 
-#include "base/clock.h"
-
-/* Devices have no id, and so never come back. */
-static const struct {
+/* What each kind of loan supplies. Devices have no row: they have no id, and so never come back. */
+static const struct kind {
+	/* Handles LOAN_RETURN, and takes the loan out of the table. */
 	int (*returned)(struct shepherd *s, struct loan *l, enum loan_how how, const struct loan_tags *t);
+	/* Handles LOAN_SYNC. The host must not send that for a kind without this function. */
+	int (*synced)(struct shepherd *s, struct loan *l, const struct wire_loan_sync *m);
+	/* Returns true if home no longer gives the kind's guarantee, as far as this check can tell. */
+	bool (*must_end)(struct shepherd *s, struct loan *l, enum loan_check check);
+	void (*recalled)(struct shepherd *s, struct loan *l); /* LOAN_RECALL is about to be sent. */
+	void (*release)(struct shepherd *s, struct loan *l); /* Drops a loan that will not be returned. */
+	unsigned checks; /* must_end() is asked at these bits of enum loan_check. */
+	bool optional; /* The setting `[files] lend` can turn the kind off. */
+	bool returns_at_end; /* The host has bytes that others still need after the process has ended. */
+	bool syncs_at_end; /* Writes that arrive after the end of the process depend on LOAN_SYNC. */
 } kinds[LOAN_KIND__MAX] = {
-    [LOAN_READ] = {files_returned},          [LOAN_WRITE] = {files_returned},   [LOAN_SCAN] = {files_returned},
-    [LOAN_SIGNALS] = {signal_loan_returned}, [LOAN_DIRECT] = {direct_returned}, [LOAN_TEMPORARY] = {direct_returned},
-    [LOAN_CHANNEL] = {channel_returned},
+    [LOAN_READ] = {.returned = files_returned,
+		   .synced = files_synced,
+		   .must_end = reads_must_end,
+		   .recalled = reads_recalled,
+		   .release = files_release,
+		   .checks = LOAN_CHECK_LEASE | LOAN_CHECK_POSITION | LOAN_CHECK_REVIEW,
+		   .optional = true},
+    [LOAN_WRITE] = {.returned = files_returned,
+		    .synced = files_synced,
+		    .must_end = writes_must_end,
+		    .recalled = files_recalled,
+		    .release = files_release,
+		    .checks = LOAN_CHECK_REVIEW,
+		    .optional = true,
+		    .syncs_at_end = true},
+    [LOAN_SCAN] = {.returned = files_returned,
+		   .synced = files_synced,
+		   .must_end = scans_must_end,
+		   .recalled = files_recalled,
+		   .release = files_release,
+		   .checks = LOAN_CHECK_REVIEW,
+		   .optional = true},
+    [LOAN_SIGNALS] = {.returned = signal_loan_returned},
+    [LOAN_DIRECT] = {.returned = direct_returned, .release = direct_release},
+    [LOAN_TEMPORARY] = {.returned = direct_returned,
+			.must_end = direct_temporary_must_end,
+			.release = direct_release,
+			.checks = LOAN_CHECK_LEASE},
+    [LOAN_CHANNEL] = {.returned = channel_returned,
+		      .recalled = channel_recalled,
+		      .release = channel_release,
+		      .optional = true,
+		      .returns_at_end = true},
 };
 
 struct loans *loans_new(void)
@@ -46,7 +85,12 @@ struct loans *loans_new(void)
 void loans_forget(struct shepherd *s)
 {
 	struct loans *all = s->loans;
+	struct loan *l;
 
+	for (size_t i = 0; (l = loan_next(&all->table, LOANS_ALL, &i));) {
+		if (kinds[l->kind].release)
+			kinds[l->kind].release(s, l);
+	}
 	files_forget(s);
 	channels_forget(s);
 	direct_forget(s);
@@ -58,6 +102,7 @@ void loans_forget(struct shepherd *s)
 
 bool loan_enter(struct shepherd *s, struct loan *l)
 {
+	assert(l->kind < LOAN_KIND__MAX && kinds[l->kind].returned);
 	do
 		l->id = ++s->loans->last;
 	while (!l->id || loan_by_id(&s->loans->table, LOANS_ALL, l->id));
@@ -74,12 +119,10 @@ int loan_recall(struct shepherd *s, struct loan *l)
 {
 	if (l->state == LOAN_RECALLED)
 		return 0;
+	assert(l->id);
 	l->state = LOAN_RECALLED;
-	s->loans->channels->news |= l->kind == LOAN_CHANNEL;
-	if (LOANS_OF(l->kind) & LOANS_FILES)
-		file_of(l)->recalled_ns = clock_mono_ns();
-	if (l->kind == LOAN_READ)
-		reads_await_recalled(s, file_of(l));
+	if (kinds[l->kind].recalled)
+		kinds[l->kind].recalled(s, l);
 	return wire_loan_recall_encode(&(struct wire_loan_recall){l->id}, link_out(s->link));
 }
 
@@ -93,14 +136,49 @@ int loans_recall(struct shepherd *s, unsigned which)
 	return r;
 }
 
+/* Recalls the loans that fail the check, and returns how many. */
+static int recall_failing(struct shepherd *s, enum loan_check check)
+{
+	struct loan *l;
+	int r = 0, n = 0;
+
+	for (size_t i = 0; r == 0 && (l = loan_next(&s->loans->table, LOANS_ALL, &i));) {
+		bool is_checked = l->state != LOAN_RECALLED && (kinds[l->kind].checks & check);
+
+		if (!is_checked || !kinds[l->kind].must_end(s, l, check))
+			continue;
+		r = loan_recall(s, l);
+		n++;
+	}
+	return r < 0 ? r : n;
+}
+
+int loans_review(struct shepherd *s)
+{
+	int r = recall_failing(s, LOAN_CHECK_REVIEW);
+
+	return MIN(r, 0);
+}
+
+int loans_check_positions(struct shepherd *s)
+{
+	int r = recall_failing(s, LOAN_CHECK_POSITION);
+
+	return MIN(r, 0);
+}
+
 int loans_allow(struct shepherd *s, bool allowed)
 {
-	int r;
+	struct loan *l;
+	int r = 0;
 
 	s->loans->kept = !allowed;
 	if (allowed || !s->link)
 		return 0;
-	r = loans_recall(s, LOANS_FILES | LOANS_OF(LOAN_CHANNEL));
+	for (size_t i = 0; r == 0 && (l = loan_next(&s->loans->table, LOANS_ALL, &i));) {
+		if (kinds[l->kind].optional)
+			r = loan_recall(s, l);
+	}
 	if (r == 0)
 		r = watches_end(s, true);
 	return r < 0 ? r : shepherd_send(s);
@@ -108,8 +186,8 @@ int loans_allow(struct shepherd *s, bool allowed)
 
 void loans_broken(struct shepherd *s)
 {
-	reads_broken(s);
-	direct_broken(s);
+	if (s->link && recall_failing(s, LOAN_CHECK_LEASE) != 0)
+		(void)!shepherd_send(s);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------------------------- */
@@ -145,7 +223,7 @@ int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file)
 	return r;
 }
 
-/* ---- news ------------------------------------------------------------------------------------------------------ */
+/* ---- events ---------------------------------------------------------------------------------------------------- */
 
 int loans_before_reply(struct shepherd *s)
 {
@@ -154,14 +232,14 @@ int loans_before_reply(struct shepherd *s)
 
 int loans_before_event(struct shepherd *s)
 {
-	int r = reads_before_news(s);
+	int r = loans_check_positions(s);
 
 	if (r == 0)
 		r = channels_before_signal(s);
 	return r < 0 ? r : stirs_tell(s);
 }
 
-/* Closes what a write has left to a call that did not come. */
+/* A write leaves pending close() calls to the next call of the guest. They are made here if none has arrived. */
 int loans_before_sleep(struct shepherd *s)
 {
 	int r = s->loans->owed_is_due && s->link ? writes_close_first(s) : 0;
@@ -174,16 +252,27 @@ void loans_freeze(struct shepherd *s)
 	(void)!watches_end(s, false);
 }
 
+static unsigned kinds_returning_at_end(void)
+{
+	unsigned which = 0;
+
+	for (unsigned kind = 0; kind < LOAN_KIND__MAX; kind++) {
+		if (kinds[kind].returns_at_end)
+			which |= LOANS_OF(kind);
+	}
+	return which;
+}
+
 int loans_recall_at_end(struct shepherd *s)
 {
 	int r = exclusive_shm_ask_at_end(s);
 
-	return r < 0 ? r : loans_recall(s, LOANS_OF(LOAN_CHANNEL));
+	return r < 0 ? r : loans_recall(s, kinds_returning_at_end());
 }
 
 bool loans_are_awaited(const struct shepherd *s)
 {
-	return loan_count(&s->loans->table, LOANS_OF(LOAN_CHANNEL)) || exclusive_shm_is_awaited(s);
+	return loan_count(&s->loans->table, kinds_returning_at_end()) || exclusive_shm_is_awaited(s);
 }
 
 /* ---- what the host says ---------------------------------------------------------------------------------------- */
@@ -197,7 +286,7 @@ static int take_return(struct shepherd *s, const uint8_t *body, size_t n)
 
 	if (!l || m.how >= LOAN_HOW__MAX)
 		return -EPROTO;
-	if (s->state == SHEPHERD_ENDS && l->kind != LOAN_CHANNEL)
+	if (s->state == SHEPHERD_ENDS && !kinds[l->kind].returns_at_end)
 		return 0;
 	loan_tags_read(&tags, m.attributes);
 	return kinds[l->kind].returned(s, l, m.how, &tags);
@@ -206,15 +295,15 @@ static int take_return(struct shepherd *s, const uint8_t *body, size_t n)
 static int take_sync(struct shepherd *s, const uint8_t *body, size_t n)
 {
 	struct wire_loan_sync m;
-	struct shepherd_file *f = wire_loan_sync_decode(&m, body, n) < 0 ? nullptr : lent_by_id(s, m.loan);
+	struct loan *l = nullptr;
 
-	if (s->state == SHEPHERD_ENDS && (!f || f->loan.kind != LOAN_WRITE))
+	if (wire_loan_sync_decode(&m, body, n) >= 0)
+		l = loan_by_id(&s->loans->table, LOANS_ALL, m.loan);
+	if (s->state == SHEPHERD_ENDS && (!l || !kinds[l->kind].syncs_at_end))
 		return 0;
-	if (f && m.what == LOAN_SYNC_CLOEXEC)
-		return deferred_add(s, (struct owed_call){SYS_fcntl, f->loan.fd, {F_SETFD, FD_CLOEXEC}});
-	if (!f || m.what != LOAN_SYNC_POSITION)
+	if (!l || !kinds[l->kind].synced)
 		return -EPROTO;
-	return f->waiters.n ? reads_position_told(s, f, m.value) : writes_position_told(s, f, m.value);
+	return kinds[l->kind].synced(s, l, &m);
 }
 
 int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body)

@@ -9,46 +9,50 @@
 
 #include "home/core/deputy.h"
 
-struct loans *loans_new(void); /* nullptr: out of memory */
-void loans_forget(struct shepherd *s); /* closes our copies: at the end, and in the shepherd of a child */
-/* The agent at the other end of this link runs on that kernel; nullptr: it is to get no direct files. */
+struct loans *loans_new(void); /* Returns nullptr if memory is short. */
+/* Drops all loans and closes the shepherd's copies: at the end, for a rollback, and in the shepherd of a child. */
+void loans_forget(struct shepherd *s);
+/* Records the boot id of the kernel at the other end of the link. With nullptr, that host gets no direct files. */
 void loans_hello(struct shepherd *s, const struct link *link, const char *boot);
-[[nodiscard]] int loans_allow(struct shepherd *s, bool allowed); /* [files] lend; false recalls all */
-[[nodiscard]] int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose); /* [files] direct */
-bool loans_are_allowed(struct shepherd *s); /* by that and by this machine; so are cached answers */
+/* These two apply `[files] lend` and `[files] direct`, and recall the loans that are no longer allowed. */
+[[nodiscard]] int loans_allow(struct shepherd *s, bool allowed);
+[[nodiscard]] int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose);
+/* Returns true if the settings and this machine allow loans, and with them cached answers. */
+bool loans_are_allowed(struct shepherd *s);
 
-[[nodiscard]] int loans_note_call(struct deputy *d); /* it has just come */
-bool loans_need_stop(const struct shepherd *s); /* the next call is to be injected */
-void loans_before_call(struct deputy *d); /* it is about to be made */
-[[nodiscard]] int loans_prepare_deputy(struct deputy *d); /* it stands, and catches up with what the host has done */
-int64_t loans_result(struct deputy *d, int64_t ret); /* of that call, with an error that a write of ours has taken */
-/* The deputy has made its call with this result, and the REPLY is next: may the host answer for anything from now on?
- * *ret_file: one that the guest is likely to ask about. */
+/* A forwarded call passes these functions in order. */
+[[nodiscard]] int loans_note_call(struct deputy *d); /* The CALL has just arrived. */
+bool loans_need_stop(const struct shepherd *s); /* Returns true if the next call must be injected. */
+void loans_before_call(struct deputy *d); /* The deputy is about to make the call. */
+[[nodiscard]] int loans_prepare_deputy(struct deputy *d); /* The stopped deputy repeats what the host has done. */
+/* Returns the call's result, or the socket error that a write of the shepherd has consumed in its place. */
+int64_t loans_result(struct deputy *d, int64_t ret);
+/* Grants new loans ahead of the REPLY. *ret_file is a file that the guest is likely to ask about. */
 [[nodiscard]] int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file);
 
 [[nodiscard]] int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body);
-void loans_broken(struct shepherd *s); /* SIGIO: somebody wants a file that is lent */
-/* The call has found no space, and may find it at home, where none is reserved. */
+void loans_broken(struct shepherd *s); /* Recalls the files whose leases another process waits for. */
+/* Returns true if the call has found no space, but may find it at home, where none is reserved. */
 bool reserves_may_have_failed(const struct deputy *d, int64_t ret);
-void reserves_forget(struct shepherd *s); /* No file is lent any more. */
-[[nodiscard]] int loans_review(struct shepherd *s); /* now and then; recalls go with what is sent next */
-[[nodiscard]] int
-loans_before_event(struct shepherd *s); /* before the guest hears anything that it has not asked for */
-[[nodiscard]] int loans_before_reply(struct shepherd *s); /* or anything that it has */
-[[nodiscard]] int loans_before_sleep(struct shepherd *s); /* all messages that have come are handled */
-void loans_freeze(struct shepherd *s); /* FREEZE is next, at which the host forgets what is quiet */
-void loans_say_channels(struct shepherd *s); /* to godwitd, if they have changed */
+void reserves_forget(struct shepherd *s); /* Frees the reserved space when no file is lent any more. */
+/* Recalls the loans whose conditions have lapsed. The recalls leave with the next message. */
+[[nodiscard]] int loans_review(struct shepherd *s);
+[[nodiscard]] int loans_before_event(struct shepherd *s); /* The guest is about to learn something unasked. */
+[[nodiscard]] int loans_before_reply(struct shepherd *s); /* The guest is about to get an answer. */
+[[nodiscard]] int loans_before_sleep(struct shepherd *s); /* All messages that have arrived are handled. */
+void loans_freeze(struct shepherd *s); /* FREEZE is sent next, at which the host drops its watches. */
+void loans_say_channels(struct shepherd *s); /* Reports the channels to godwitd, if they have changed. */
 void loans_note_new_daemon(struct shepherd *s);
-/* The process has been killed. Its host may have bytes of channels that nobody else has, until they are back. */
+/* After the process was killed, asks the host for the bytes that only it has. */
 [[nodiscard]] int loans_recall_at_end(struct shepherd *s);
-bool loans_are_awaited(const struct shepherd *s);
-bool loans_hold_end(const struct shepherd *s); /* may the guest still write what others can read? */
-void loans_await_end(struct shepherd *s); /* it was sent KILL: until it has ended, or its term has */
+bool loans_are_awaited(const struct shepherd *s); /* Returns true until those bytes have arrived. */
+bool loans_hold_end(const struct shepherd *s); /* Returns true if the guest may still write what others can read. */
+void loans_await_end(struct shepherd *s); /* After KILL, waits until the guest has ended or its term is over. */
 
-/* For a checkpoint: does no other process use the position of that file? Those that only wait count as long as
- * loans_sharers_sleep(). Without may_search, only what is known counts. */
+/* Returns true if no other process uses the file's position, as a checkpoint requires. Processes that only wait are
+ * disregarded for as long as loans_sharers_sleep(). Without `may_search`, only what is known already counts. */
 bool loans_position_is_own(struct shepherd *s, int fd, bool may_search);
 bool loans_sharers_sleep(struct shepherd *s);
-void loans_forget_sharers(struct shepherd *s); /* the next checkpoint begins */
+void loans_forget_sharers(struct shepherd *s); /* The next checkpoint starts. */
 
 #endif

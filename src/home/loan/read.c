@@ -298,19 +298,6 @@ static bool is_where_told(const struct shepherd *s, const struct shepherd_file *
 	return same >= 0 && lseek(same, 0, SEEK_CUR) == (off_t)f->told;
 }
 
-/* A file whose position a waiter has moved is recalled. */
-int reads_before_news(struct shepherd *s)
-{
-	struct shepherd_file *f;
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
-		if (f->waiters.n && !f->recalled_ns && !is_where_told(s, f))
-			r = loan_recall(s, &f->loan);
-	}
-	return r;
-}
-
 int reads_offer_old(struct deputy *d, int fd)
 {
 	struct shepherd *s = d->s;
@@ -452,23 +439,24 @@ static void on_silence(void *arg)
 		s->loans->late = loop_add_timer(s->loop, next + FILE_SILENT_NS, on_silence, s);
 }
 
-void reads_await_recalled(struct shepherd *s, const struct shepherd_file *f)
+void reads_recalled(struct shepherd *s, struct loan *l)
 {
+	files_recalled(s, l);
 	if (!s->loans->late)
-		s->loans->late = loop_add_timer(s->loop, f->recalled_ns + FILE_SILENT_NS, on_silence, s);
+		s->loans->late = loop_add_timer(s->loop, file_of(l)->recalled_ns + FILE_SILENT_NS, on_silence, s);
 }
 
-void reads_broken(struct shepherd *s)
+bool reads_must_end(struct shepherd *s, struct loan *l, enum loan_check check)
 {
-	struct shepherd_file *f;
-	bool any = false;
+	const struct shepherd_file *f = file_of(l);
 
-	for (size_t i = 0; s->link && (f = lent_next(s, LOANS_OF(LOAN_READ), &i));) {
-		if (f->own < 0 || f->recalled_ns || !lease_is_broken(f->own))
-			continue;
-		note_wanted(s->loans, f->own);
-		any |= loan_recall(s, &f->loan) == 0;
-	}
-	if (any)
-		(void)!shepherd_send(s);
+	if (check == LOAN_CHECK_POSITION)
+		return f->waiters.n && !is_where_told(s, f);
+	/* A host that has fallen silent no longer reads the file, but cannot return it either. */
+	if (check == LOAN_CHECK_REVIEW)
+		return clock_mono_ns() >= s->heard_ns + FILE_TERM_NS;
+	if (f->own < 0 || !lease_is_broken(f->own))
+		return false;
+	note_wanted(s->loans, f->own);
+	return true;
 }

@@ -97,3 +97,12 @@ bool scans_are_unchanged(struct shepherd *s, const struct shepherd_file *f, uint
 	return pread(f->own, s->page_buffer, read.len, (off_t)at) == read.len &&
 	       !memcmp(read.data, s->page_buffer, read.len);
 }
+
+/* Once its writers have closed the file, it can be lent under a lease instead. */
+bool scans_must_end(struct shepherd *s, struct loan *l, enum loan_check check)
+{
+	if (!reads_could_lease(s, l->fd))
+		return false;
+	lent_count_anew(s, l->fd);
+	return true;
+}

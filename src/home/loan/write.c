@@ -161,30 +161,12 @@ bool files_any_ahead(const struct shepherd *s)
 	return loan_count(&s->loans->table, LOANS_OF(LOAN_WRITE) | LOANS_OF(LOAN_SCAN)) || channels_any_writing(s);
 }
 
-/* A file may stay lent for hours. Its disk may fill meanwhile, or its writers may close it. And a host that has fallen
- * silent cannot give back what is not read any more. */
-static bool may_stay_lent(const struct shepherd *s, const struct shepherd_file *f)
+/* A file may stay lent for hours, and its disk may fill meanwhile. */
+bool writes_must_end(struct shepherd *s, struct loan *l, enum loan_check check)
 {
 	struct stat st;
 
-	if (f->loan.kind == LOAN_READ)
-		return clock_mono_ns() < s->heard_ns + FILE_TERM_NS;
-	return f->loan.kind == LOAN_SCAN ? !reads_could_lease(s, f->loan.fd) : writes_cannot_fail(s, f->own, &st);
-}
-
-int loans_review(struct shepherd *s)
-{
-	struct shepherd_file *f;
-	int r = 0;
-
-	for (size_t i = 0; r == 0 && (f = lent_next(s, LOANS_FILES, &i));) {
-		if (f->recalled_ns || may_stay_lent(s, f))
-			continue;
-		if (f->loan.kind == LOAN_SCAN)
-			lent_count_anew(s, f->loan.fd);
-		r = loan_recall(s, &f->loan);
-	}
-	return r;
+	return !writes_cannot_fail(s, file_of(l)->own, &st);
 }
 
 int files_recall_ahead(struct shepherd *s)
