@@ -111,7 +111,7 @@ struct guest_wait {
 	int64_t code; /* A signal ends the call with this code. With 0, the call has not really waited, and restarts. */
 	uint64_t since_ns, timeout_ns;
 	int64_t since_home; /* The start is by the guest's monotonic clock, or negative if it is unknown. */
-	uint64_t asked_ns; /* The call has waited for an answer from home since then, unless this is 0. */
+	uint64_t asked_ns; /* The call started to wait for an answer from home at this time, or 0. */
 	uint64_t tick; /* The watches had this tick when the call started. */
 	struct seccomp_notif whole; /* WAIT_PROBES keeps the original call here. */
 };

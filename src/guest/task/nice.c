@@ -68,9 +68,8 @@ void nice_look(struct agent *a)
 	if (yields == a->nice->yields || yields < 0 || yields > NICE_MAX)
 		return;
 	/* Where the kernel weighs sessions, sched(7), only that counts. It lets only some be changed at once. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/autogroup", main_tracee(a)->pid);
 	(void)snprintf(text, sizeof(text), "%d", yields);
-	if (file_write(path, text, strlen(text)) == -EAGAIN)
+	if (file_write(proc_path(main_tracee(a)->pid, "autogroup"), text, strlen(text)) == -EAGAIN)
 		return;
 	a->nice->yields = yields;
 	for (i = 0; i < a->threads_n; i++)

@@ -16,12 +16,11 @@
 
 #include "syscalls/question.h"
 
+#include "base/file.h"
+
 static ssize_t read_path(const struct shepherd *s, int fd, char *ret, size_t size)
 {
-	char link[FILE_LINK_SIZE];
-
-	(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", s->pid, fd);
-	return readlink(link, ret, size);
+	return readlink(proc_path(s->pid, "fd/%d", fd), ret, size);
 }
 
 /* With another root or other mounts, it may see another path than we do. */

@@ -100,15 +100,14 @@ int dentries_descriptor(const struct paths *p, unsigned slot, struct statx *ret)
 	return p->v[slot].fd;
 }
 
-static const char *link_to(const struct paths *p, unsigned start, char link[static 40])
+static const char *link_to(const struct paths *p, unsigned start, char link[static PROC_PATH_SIZE])
 {
-	(void)snprintf(link, 40, "/proc/%d/%s", p->pid, start == NAMES_ROOT ? "root" : "cwd");
-	return link;
+	return proc_format_path(link, p->pid, "%s", start == NAMES_ROOT ? "root" : "cwd");
 }
 
 static bool look_at_start(const struct paths *p, unsigned start, struct statx *ret)
 {
-	char link[40];
+	char link[PROC_PATH_SIZE];
 
 	return statx(AT_FDCWD, link_to(p, start, link), AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC, IDENTITY, ret) == 0;
 }
@@ -165,7 +164,7 @@ static void open_directory(struct paths *p, const struct wire_names_directory *a
 	struct directory *d = &p->v[asked->slot];
 	_cleanup_close_ int place = -1, fd = -1;
 	struct statx x;
-	char link[40];
+	char link[PROC_PATH_SIZE];
 
 	d->parent = asked->parent;
 	if (d->parent > NAMES_CWD || wire_str_copy(d->name, sizeof(d->name), asked->name) < 0 || strchr(d->name, '/') ||
@@ -198,8 +197,7 @@ static bool hide_covered(struct paths *p, uint8_t *entries, size_t n)
 	char text[NAME_MAX + 3];
 	struct names_entry e;
 
-	(void)snprintf(text, sizeof(text), "/proc/%d/mounts", p->pid);
-	if (!p->mounted && file_read_all(text, MOUNTS_MOST, &p->mounted, nullptr) < 0)
+	if (!p->mounted && file_read_all(proc_path(p->pid, "mounts"), MOUNTS_MOST, &p->mounted, nullptr) < 0)
 		return false;
 	for (size_t at = 0; names_entry(entries, n, at, &e); at = e.next) {
 		(void)snprintf(text, sizeof(text), "/%s ", e.name);

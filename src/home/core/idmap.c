@@ -60,8 +60,7 @@ static bool read_map(pid_t pid, const char *kind, struct id_map *ret)
 	(void)snprintf(path, sizeof(path), "/proc/sys/kernel/overflow%s", kind);
 	if (file_read_small(path, text, sizeof(text)) < 0 || sscanf(text, "%" SCNu32, &ret->overflow) != 1)
 		return false;
-	(void)snprintf(path, sizeof(path), "/proc/%d/%s_map", pid, kind);
-	if (file_read_small(path, text, sizeof(text)) < 0)
+	if (file_read_small(proc_path(pid, "%s_map", kind), text, sizeof(text)) < 0)
 		return false;
 	ret->n = 0;
 	for (const char *p = text;

@@ -70,11 +70,9 @@ static void *grown(void *v, size_t n, size_t size)
 
 static int read_set(pid_t pid, int set, struct descriptors *to)
 {
-	_cleanup_fclose_ FILE *info = nullptr;
+	_cleanup_fclose_ FILE *info = fopen(proc_path(pid, "fdinfo/%d", set), "re");
 	char line[200];
 
-	(void)snprintf(line, sizeof(line), "/proc/%d/fdinfo/%d", pid, set);
-	info = fopen(line, "re");
 	while (info && fgets(line, sizeof(line), info)) {
 		struct set_entry x = {.entry.set = set}, *v;
 		uint64_t ino;

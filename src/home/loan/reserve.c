@@ -81,7 +81,7 @@ static int open_beside(const struct shepherd *s, int own, struct account account
 	int fd = open_in(DIRECT_TEMPORARY_DIR, account), root;
 
 	(void)snprintf(link, sizeof(link), "/proc/self/fd/%d", own);
-	root = snprintf(path, sizeof(path), "/proc/%d/root", s->pid);
+	root = snprintf(path, sizeof(path), "%s", proc_path(s->pid, "root"));
 	(void)snprintf(path + root, sizeof(path) - (size_t)root, "%s",
 		       proc_path_inside(s->pid, maps_link_name(link, name, sizeof(name))));
 	for (char *slash = path + root; fd < 0 && (slash = strchr(slash, '/')); slash++) {

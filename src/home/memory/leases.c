@@ -244,7 +244,7 @@ static int lease_by_name(struct shepherd *s, const struct image_vma *v, const ch
 	_cleanup_close_ int fd = -1;
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", s->pid,
+	(void)snprintf(path, sizeof(path), "%s%s", proc_path(s->pid, "root"),
 		       proc_path_inside(s->pid, maps_link_name(link, name, sizeof(name))));
 	fd = open(path, O_PATH | O_CLOEXEC);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))

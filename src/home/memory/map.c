@@ -147,7 +147,7 @@ static void absolute_path(pid_t pid, const char *name, char *ret, size_t cap)
 			break;
 		}
 	}
-	(void)snprintf(ret, cap, "/proc/%d/%s%s", pid, there, name);
+	(void)snprintf(ret, cap, "%s%s", proc_path(pid, "%s", there), name);
 }
 
 /* We lack the process's capabilities. 1: found. */
@@ -172,17 +172,15 @@ static bool may_mislead(pid_t pid, int fd, const char *name)
 {
 	struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
 	_cleanup_close_ int start = -1, end = -1;
-	char link[60];
 
 	if (!*name || lookup_same_tree(pid))
 		return false;
 	if (strstr(name, ".."))
 		return true;
 	if (*name == '/' || fd == AT_FDCWD)
-		(void)snprintf(link, sizeof(link), "/proc/%d/%s", pid, *name == '/' ? "root" : "cwd");
+		start = open(proc_path(pid, "%s", *name == '/' ? "root" : "cwd"), O_PATH | O_CLOEXEC);
 	else
-		(void)snprintf(link, sizeof(link), "/proc/%d/fd/%d", pid, fd);
-	start = open(link, O_PATH | O_CLOEXEC);
+		start = open(proc_path(pid, "fd/%d", fd), O_PATH | O_CLOEXEC);
 	end = (int)syscall(SYS_openat2, start, name + strspn(name, "/"), &how, sizeof(how));
 	return end < 0 && errno != ENOENT;
 }
@@ -202,9 +200,9 @@ static int find_file(struct deputy *d, size_t i, struct stat *ret)
 	if (*name == '/')
 		absolute_path(d->t.pid, name, path, sizeof(path));
 	else if (fd == AT_FDCWD)
-		(void)snprintf(path, sizeof(path), "/proc/%d/cwd/%s", d->t.pid, name);
+		(void)snprintf(path, sizeof(path), "%s/%s", proc_path(d->t.pid, "cwd"), name);
 	else
-		(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d%s%s", d->t.pid, fd, *name ? "/" : "", name);
+		(void)snprintf(path, sizeof(path), "%s%s%s", proc_path(d->t.pid, "fd/%d", fd), *name ? "/" : "", name);
 	if (stat(path, ret) == 0)
 		return 1;
 	return errno == EACCES && *name ? ask_deputy(d, fd, d->call.args[cuts[i].name], ret) : 0;

@@ -77,7 +77,7 @@ static bool mapping_has_sequences(pid_t pid, const struct image_vma *v, char nam
 	char link[MAPS_LINK_SIZE], path[PATH_MAX + 40];
 
 	maps_link(link, pid, v);
-	(void)snprintf(path, sizeof(path), "/proc/%d/root%s", pid,
+	(void)snprintf(path, sizeof(path), "%s%s", proc_path(pid, "root"),
 		       proc_path_inside(pid, maps_link_name(link, name, PATH_MAX)));
 	return name[0] && file_has_sequences(faccessat(AT_FDCWD, link, F_OK, AT_EACCESS) == 0 ? link : path);
 }

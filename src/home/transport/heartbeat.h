@@ -18,12 +18,12 @@ struct heartbeat {
 	bool told_change; /* godwitd was told of new figures after the last answer. */
 	bool told_silence; /* godwitd was told that the link is silent. */
 	bool told_owner; /* The process's owner was told of the silence. */
-	uint64_t ping_id, sent_ns, calls; /* These are the last ping's id and time, and the number of calls by then. */
+	uint64_t ping_id, sent_ns, calls; /* These are the id, the time and s->calls at the last ping. */
 	unsigned calm; /* This many pings in a row have changed nothing for the guest. */
 	bool guest_calm; /* The host says that the guest is calm. */
 	uint64_t due_ns; /* The next LINK_PING is due at this time; 0 means that none is. */
 	uint64_t slept_ns; /* This was clock_slept_ns() at the last LINK_PONG. */
-	uint64_t stalled_ns; /* The shepherd has been stalled for this long since then. */
+	uint64_t stalled_ns; /* The shepherd has been stalled for this long since the last LINK_PONG. */
 	long io_priority; /* ioprio_get(2) last returned this for the process. */
 	uint32_t patience; /* godwitd has set this many seconds; 0 means that it has not. */
 	uint8_t treat; /* This is an enum process_treat from godwitd, which LINK_PING passes on. */

@@ -105,12 +105,12 @@ static bool has_same_content(const struct stamp *a, const struct stamp *b)
 	return a->size == b->size && is_same_time(a->modified, b->modified);
 }
 
-static void link_of(const struct shepherd *s, int fd, char ret[static 60])
+static void link_of(const struct shepherd *s, int fd, char ret[static PROC_PATH_SIZE])
 {
 	if (fd == AT_FDCWD)
-		(void)snprintf(ret, 60, "/proc/%d/cwd", s->pid);
+		(void)proc_format_path(ret, s->pid, "cwd");
 	else
-		(void)snprintf(ret, 60, "/proc/%d/fd/%d", s->pid, fd);
+		(void)proc_format_path(ret, s->pid, "fd/%d", fd);
 }
 
 /* Returns an O_PATH descriptor, or -errno. A relative path that leaves the working directory gives -EXDEV, because a
@@ -121,7 +121,7 @@ static int resolve(const struct shepherd *s, const struct input *in)
 	bool absolute = in->path[0] == '/';
 	struct open_how how = {.flags = O_PATH | O_CLOEXEC | (in->kind == INPUT_TARGET ? 0 : O_NOFOLLOW),
 			       .resolve = absolute ? RESOLVE_IN_ROOT : RESOLVE_BENEATH};
-	char link[60];
+	char link[PROC_PATH_SIZE];
 	int fd = -1;
 
 	if (in->kind == INPUT_DESCRIPTOR) {
@@ -204,7 +204,7 @@ void inputs_end(struct shepherd *s)
 static struct inputs *table_of(struct shepherd *s)
 {
 	struct inputs *all = s->undo->inputs;
-	char link[60];
+	char link[PROC_PATH_SIZE];
 
 	if (all || !undo_holds(s))
 		return all;
@@ -308,7 +308,7 @@ static bool describes_itself(const struct shepherd *s, const char *path, bool fo
 static void note_name(struct shepherd *s, const char *path, int64_t ret, const struct statx *found)
 {
 	struct stamp name = note_input(s, (struct input){INPUT_NAME, .path = path}, ret == -ENOENT), target = name;
-	char link[60], absolute[PATH_MAX];
+	char link[PROC_PATH_SIZE], absolute[PATH_MAX];
 	bool agrees = ret < 0 || !name.error;
 
 	if (S_ISLNK(name.mode))
@@ -334,7 +334,7 @@ static void note_lookup(struct deputy *d, int argument, const char *path, int64_
 	int directory = argument ? (int)m->args[0] : AT_FDCWD;
 	bool opened = call_is(m) == SYSC_IS_OPEN && ret >= 0;
 	struct shepherd *s = d->s;
-	char link[60], absolute[PATH_MAX];
+	char link[PROC_PATH_SIZE], absolute[PATH_MAX];
 	struct statx x;
 
 	if (path[0] != '/' && directory != AT_FDCWD) {
@@ -400,7 +400,7 @@ bool inputs_allow_listings(const struct shepherd *s)
 
 void inputs_note_entry(struct shepherd *s, int directory, const char *name, const struct statx *told)
 {
-	char link[60], path[PATH_MAX];
+	char link[PROC_PATH_SIZE], path[PATH_MAX];
 
 	if (!undo_holds(s))
 		return;
@@ -416,7 +416,7 @@ void inputs_note_entry(struct shepherd *s, int directory, const char *name, cons
 /* A newer descriptor was entered by its name when it was opened. */
 void inputs_note_descriptor(struct shepherd *s, int fd)
 {
-	char link[60], path[PATH_MAX];
+	char link[PROC_PATH_SIZE], path[PATH_MAX];
 	struct undo_descriptor *x;
 
 	if (!undo_is_old(s, fd))
