@@ -39,7 +39,6 @@
 #include "home/transport/link.h"
 #include "orders.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -120,26 +119,30 @@ void child_end_unlinked(struct shepherd *s)
 }
 
 /* The host has made the child, or has failed to. */
-static void on_verdict(void *arg, int fd, uint32_t events)
+static int take_verdict(struct shepherd *s)
 {
-	struct shepherd *s = arg;
 	struct err e = {0};
 	int error;
 
-	(void)fd;
-	(void)events;
 	if (!read_verdict(s, &error))
-		deputy_lost(s, "its maker was lost in the midst of its birth");
+		return deputy_lost(s, "its maker was lost in the midst of its birth");
 	if (error) {
 		(void)kill(s->pid, SIGKILL);
-		process_ended(s);
+		return process_ended(s);
 	}
 	if (start_guest(s, &e) < 0)
-		deputy_lost_for(s, e.reason == REASON_HOST_KILLED ? e.reason : REASON_LINK_LOST, e.text);
+		return deputy_lost_for(s, e.reason == REASON_HOST_KILLED ? e.reason : REASON_LINK_LOST, e.text);
 	if (let_go(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
-	shepherd_watch_link(s);
+		return deputy_lost(s, "the deputy cannot be resumed");
+	if (shepherd_watch_link(s) < 0)
+		return -ECANCELED;
 	shepherd_say_status(s);
+	return 0;
+}
+
+static void on_verdict(void *arg, int fd, uint32_t events)
+{
+	(void)take_verdict(arg);
 }
 
 /* Drops all that belongs to the parent alone. Its link must not even be shut down. */
@@ -214,8 +217,6 @@ void child_start_shepherd(struct shepherd *s)
 	const struct child_start *start = &s->forked->start;
 	int r;
 
-	assert(s->forked->pending);
-	s->forked->pending = false;
 	/* This comes first, because a file that the parent closes next must not stay open here. */
 	forget_parent(s, start->stale);
 	handover_confirm(&start->handover);
@@ -240,7 +241,7 @@ void child_start_shepherd(struct shepherd *s)
 		log_error("process %d has no shepherd: %s", start->tracee.pid, strerror(-r));
 		_exit(1);
 	}
-	/* Either step fails if the child has just been killed. */
+	/* Either step fails if the child has just been killed. The new loop acts on that before its first event. */
 	if (tracee_hold_end(main_tracee(s)) < 0 || deputy_idle(s->threads[0]) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		(void)deputy_lost(s, "the deputy cannot be resumed");
 }

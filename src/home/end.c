@@ -2,7 +2,7 @@
 /*
  * Ends the shepherd once the process has ended, is lost, or has started another program at home.
  * Promise: the code that detects this only records it (core/fate.c), and end_run() acts with no other function in
- * progress. A failure on the way arrives here in the same manner, and the end continues after the step that failed.
+ * progress. A step that fails on the way may record a further fate, and the end continues with the next step.
  * Must not: kill a program that has started at home.
  *
  *    LOST ---> KILL ---> SIGKILL, also for its readers, and its owner is told
@@ -153,6 +153,8 @@ static int hand_over_children(struct shepherd *s)
 			r = shepherd_frame(s, &h, body) == -EPROTO ? -EPROTO : 0;
 		else if (r == -ETIMEDOUT && clock_mono_ns() < deadline)
 			r = 0;
+		if (fate_take(s))
+			return -ECANCELED;
 		if (r == 0)
 			r = preexec_look(s); /* A child may be in a call. */
 	}
@@ -161,10 +163,7 @@ static int hand_over_children(struct shepherd *s)
 
 static void leave_host(struct shepherd *s)
 {
-	bool asked = s->ending->children_asked;
-
-	s->ending->children_asked = true;
-	if (s->link && preexec_any(s) && (asked || hand_over_children(s) < 0)) {
+	if (s->link && preexec_any(s) && hand_over_children(s) < 0) {
 		log_warn("a child of process %d has been lost with it", s->pid);
 		kill_with_young(s, false);
 	}
@@ -180,9 +179,8 @@ static void fetch_channels(struct shepherd *s)
 	const uint8_t *body;
 	struct err e;
 
-	if (!s->link || s->ending->channels_asked || !loans_are_awaited(s))
+	if (!s->link || !loans_are_awaited(s))
 		return;
-	s->ending->channels_asked = true;
 	if (loans_recall_at_end(s) < 0 || link_flush_wait(s->link, clock_mono_ns() + FETCH_NS, &e) < 0)
 		return;
 	for (uint64_t deadline = clock_mono_ns() + END_NS; loans_are_awaited(s) && clock_mono_ns() < deadline;) {
@@ -211,12 +209,12 @@ void end_run(struct shepherd *s)
 	struct ending *e = s->ending;
 	int status;
 
-	assert(s->state == SHEPHERD_ENDS);
+	assert(s->state == SHEPHERD_ENDS && !fate_is_pending(s));
 	cache_let_go(s); /* A process that learns of the end may unmount the working directory next. */
 	if (e->fate == FATE_LOST) {
 		e->fate = FATE_KILL;
-		if (!deputy_ends(s))
-			exec_await(s);
+		if (!deputy_ends(s) && exec_await(s) < 0)
+			(void)fate_take(s);
 	}
 	if (e->fate == FATE_KILL && !deputy_ends(s)) /* A process that ends anyway is not lost. */
 		kill_process(s);
@@ -226,6 +224,7 @@ void end_run(struct shepherd *s)
 	}
 	e->fate = FATE_EXITED;
 	fetch_channels(s);
+	(void)fate_take(s); /* A failure there must not close the link to the young children. */
 	late_errors_tell_owner(s);
 	if (s->link && loans_hold_end(s)) { /* No process may learn of the end while the guest still writes. */
 		leave_host(s);

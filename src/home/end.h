@@ -5,6 +5,6 @@
 
 #include "home/core/shepherd.h"
 
-[[noreturn]] void end_run(struct shepherd *s); /* Acts on the recorded fate, and exits. Only main.c calls this. */
+[[noreturn]] void end_run(struct shepherd *s); /* Acts on the recorded fate, and exits. Only events.c calls this. */
 
 #endif

@@ -5,12 +5,10 @@
  * byte from a peer. Must not: be started by hand.
  */
 #include "child_start.h"
-#include "end.h"
 #include "events.h"
 #include "home/cache/cache.h"
 #include "home/call/procfs.h"
 #include "home/checkpoint/checkpoint.h"
-#include "home/checkpoint/rollback.h"
 #include "home/checkpoint/undo/undo.h"
 #include "home/core/daemon.h"
 #include "home/core/fate.h"
@@ -18,11 +16,8 @@
 #include "home/core/idmap.h"
 #include "home/core/mailbox.h"
 #include "home/core/transfer.h"
-#include "home/core/unwind.h"
 #include "home/host/next_host.h"
 #include "home/host/ping.h"
-#include "home/host/room.h"
-#include "home/host/status.h"
 #include "home/loan/loans.h"
 #include "home/memory/dedup.h"
 #include "home/memory/leases.h"
@@ -135,7 +130,7 @@ static bool make_parts(struct shepherd *s)
 	s->dedup = need(dedup_new(s->run_dir), &failed);
 	s->ending = need(end_new(), &failed);
 	s->forked = need(calloc(1, sizeof(*s->forked)), &failed);
-	s->heartbeat = need(heartbeat_new(ping_send), &failed);
+	s->heartbeat = need(heartbeat_new(ping_on_timer), &failed);
 	s->idmap = need(idmap_new(), &failed);
 	s->ignored = need(ignored_new(), &failed);
 	s->leases = need(leases_new(), &failed);
@@ -165,26 +160,10 @@ static bool make_parts(struct shepherd *s)
 	return !failed;
 }
 
-/* The rollback has also made any move fail that was under way. */
-static void report_rollback(struct shepherd *s)
-{
-	struct err e = {0};
-
-	(void)err_reason(&e, REASON_WENT_BACK, -ECONNRESET,
-			 "its host was lost, and process %d has gone back to its checkpoint", s->pid);
-	shepherd_say_moved(s, &e, 0);
-	shepherd_say_status(s);
-	room_evicted(s, REASON_WENT_BACK);
-}
-
 static int run_shepherd(struct shepherd *s)
 {
-	if (s->forked->pending)
+	if (setjmp(s->forked->entry))
 		child_start_shepherd(s);
-	if (s->state == SHEPHERD_ENDS && rollback_try(s))
-		report_rollback(s);
-	if (s->state == SHEPHERD_ENDS)
-		end_run(s);
 	return loop_run(s->loop) < 0;
 }
 
@@ -248,5 +227,5 @@ int main(int argc, char **argv)
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	if (own_filter_enter(OWN_SHEPHERD, &e) < 0)
 		shepherd_end(&s, HELPER_END_HOME, REASON_INTERNAL, "%s", e.text);
-	return shepherd_run(&s, run_shepherd);
+	return run_shepherd(&s);
 }

@@ -7,7 +7,7 @@ home_sources = files(
     'checkpoint/schedule.c', 'checkpoint/snapshot.c',
   'checkpoint/undo/appends.c', 'checkpoint/undo/effects.c', 'checkpoint/undo/inputs.c', 'checkpoint/undo/undo.c',
   'core/absent.c', 'core/buffers.c', 'core/daemon.c', 'core/deputy.c', 'core/disposition.c', 'core/fate.c', 'core/home_request.c',
-    'core/idmap.c', 'core/lookup.c', 'core/mailbox.c', 'core/timed_write.c', 'core/tty_notice.c', 'core/unwind.c',
+    'core/idmap.c', 'core/lookup.c', 'core/mailbox.c', 'core/timed_write.c', 'core/tty_notice.c',
   'host/connect.c', 'host/messages.c', 'host/next_host.c', 'host/ping.c', 'host/room.c', 'host/status.c', 'host/watch.c',
   'loan/channel_offers.c', 'loan/channel_reads.c', 'loan/channel_writes.c', 'loan/channels.c', 'loan/deferred.c', 'loan/descriptors.c',
     'loan/device.c', 'loan/direct.c', 'loan/direct_check.c', 'loan/far_writes.c', 'loan/file.c', 'loan/file_systems.c',

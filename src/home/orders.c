@@ -160,24 +160,34 @@ static void keep_order(struct shepherd *s, struct buf *order)
 
 /* Postpones an order that cannot be carried out yet. A process that lacks some of its memory would be frozen until the
  * rest has arrived. That wait has no limit, as memory arrives for as long as the link lives. So an order to stay in
- * place tells godwitd when all has arrived. A young child soon has helpers of its own, or has ended. */
-static bool put_off(struct shepherd *s, const struct wire_helper_move *m, struct buf *order)
+ * place tells godwitd when all has arrived. A young child soon has helpers of its own, or has ended. Returns 1 if the
+ * order is postponed. */
+static int put_off(struct shepherd *s, const struct wire_helper_move *m, struct buf *order)
 {
 	bool overtakes = next_host_order(s) && next_host_order(s) != m->mig;
 	bool must_wait = preexec_any(s) || postcopy_under_way(s) || next_host_is_awaited(s);
 
 	if (m->dry_run || !(must_wait || overtakes))
-		return false;
+		return 0;
 	if (overtakes)
 		next_host_drop(s);
 	keep_order(s, order);
 	/* Home need not wait for memory that it still has. */
-	if (!m->host.len && precopy_is_possible(s))
-		(void)precopy_start(s);
-	return true;
+	if (!m->host.len && precopy_is_possible(s) && precopy_start(s) < 0)
+		return -ECANCELED;
+	return 1;
 }
 
-enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
+static int start_return(struct shepherd *s)
+{
+	int r = shepherd_on_disk(s) ? 0 : precopy_start(s);
+
+	if (r < 0)
+		return r;
+	return r > 0 ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
+}
+
+int orders_carry_out(struct shepherd *s, enum order_place which)
 {
 	_cleanup_(buf_release) struct buf order = s->orders->waiting[which];
 	struct wire_helper_move m;
@@ -189,8 +199,9 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	if (s->orders->mig != m.mig)
 		s->orders->started_ns = clock_mono_ns();
 	s->orders->mig = m.mig;
-	if (put_off(s, &m, &order))
-		return ORDER_IS_TAKEN;
+	r = put_off(s, &m, &order);
+	if (r != 0)
+		return r < 0 ? r : ORDER_IS_TAKEN;
 	s->move_bytes = 0;
 	s->facts.n = 0;
 	(void)!wire_str_copy(s->orders->home, sizeof(s->orders->home), m.home);
@@ -200,9 +211,11 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	}
 	r = refuse_move(s, &m, &e);
 	if (r == 0 && !m.dry_run && !m.host.len)
-		return !shepherd_on_disk(s) && precopy_start(s) ? ORDER_IS_TAKEN : ORDER_IS_FOR_HOME;
+		return start_return(s);
 	if (r == 0)
 		r = try_move(s, &m, &e);
+	if (fate_is_pending(s)) /* The rollback or the end answers the order. */
+		return -ECANCELED;
 	if (r > 0) {
 		keep_order(s, &order);
 		return ORDER_IS_TAKEN;
@@ -253,7 +266,7 @@ static int give_up_host(struct shepherd *s, const uint8_t *body, size_t n)
 	int r = wire_helper_give_up_decode(&m, body, n);
 
 	if (r == 0 && s->host[0] && wire_str_equal(m.node, s->host))
-		host_lost(s, REASON_LINK_LOST, "its host was removed from the cluster");
+		return host_lost(s, REASON_LINK_LOST, "its host was removed from the cluster");
 	return r;
 }
 
@@ -313,7 +326,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 	if (n < WIRE_HEADER_SIZE) {
 		disconnect(s->orders);
 		next_host_drop(s);
-		room_daemon_gone(s);
+		(void)room_daemon_gone(s); /* A process that goes back to its checkpoint needs the next daemon, too. */
 		checkpoints_daemon_gone(s);
 		if (!outlives_daemon(s))
 			shepherd_end(s, HELPER_END_HOME, REASON_NO_DAEMON, "godwitd went away; process %d stays home",
@@ -330,7 +343,7 @@ static void on_helper(void *arg, int fd, uint32_t events)
 		if (orders[i].type == h.type)
 			r = orders[i].handler(s, msg + WIRE_HEADER_SIZE, h.length);
 	}
-	if (r < 0)
+	if (r < 0 && !fate_is_pending(s))
 		log_warn("an order of godwitd is not understood: %s", strerror(-r));
 }
 
@@ -361,7 +374,7 @@ int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id)
 	r = s->orders->watch ? say_hello(s, link_id) : -ENOMEM;
 	loans_note_new_daemon(s);
 	late_errors_tell_daemon(s);
-	room_daemon_came(s);
+	(void)room_daemon_came(s); /* The connection is kept for a rollback or the end. */
 	return r == -EPIPE || r == -ECONNRESET ? 0 : r; /* on_helper() will see the hangup. */
 }
 

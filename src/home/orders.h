@@ -14,6 +14,7 @@ void shepherd_connect_helper(void *arg);
 /* Takes over `helper` as the connection to godwitd. `link_id` names the only link of a process that was forked on a
  * host, and is otherwise 0. */
 [[nodiscard]] int shepherd_greet(struct shepherd *s, int helper, uint64_t link_id);
-enum order_result orders_carry_out(struct shepherd *s, enum order_place which);
+/* Returns an enum order_result. Fails only with a pending fate, as a failed move is answered to godwitd. */
+[[nodiscard]] int orders_carry_out(struct shepherd *s, enum order_place which);
 
 #endif

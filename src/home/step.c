@@ -18,7 +18,7 @@
  *    STEP_SPILL       the host is short of memory, and the guest may spill
  *    STEP_CHECKPOINT  a checkpoint is due, and nothing else is
  *
- * Must not: wait for an event.
+ * A pending fate ends the sequence: core/fate.h. Must not: wait for an event.
  */
 #include "step.h"
 #include "home/call/stops.h"
@@ -40,6 +40,9 @@
 #include "home/task/preexec.h"
 #include "home/transport/link.h"
 #include "orders.h"
+
+#include <assert.h>
+#include <sys/param.h>
 
 #include "wire/reasons.h"
 
@@ -112,28 +115,30 @@ static struct deputy *poll_threads(const struct shepherd *s)
 	return nullptr;
 }
 
-static void come_home(struct shepherd *s, unsigned reason)
+static int come_home(struct shepherd *s, unsigned reason)
 {
 	if (reason == REASON_SIGNAL || reason == REASON_REQUESTED)
 		s->request->last_reason = reason;
-	shepherd_come_home(s, reason);
+	return shepherd_come_home(s, reason);
 }
 
 /* The link is flushed even if the last child has just ended, as the host waits for that, too. */
-static void poll_children(struct shepherd *s)
+static int poll_children(struct shepherd *s)
 {
 	bool any = s->children;
 
 	if (preexec_look(s) < 0)
-		deputy_lost(s, "a child that it has just made cannot be looked after");
+		return deputy_lost(s, "a child that it has just made cannot be looked after");
 	if (s->link && any)
-		(void)!shepherd_send(s);
+		return shepherd_send(s);
+	return 0;
 }
 
-static void take_order(struct shepherd *s, enum order_place which)
+static int take_order(struct shepherd *s, enum order_place which)
 {
-	if (orders_carry_out(s, which) == ORDER_IS_FOR_HOME)
-		come_home(s, REASON_REQUESTED);
+	int r = orders_carry_out(s, which);
+
+	return r == ORDER_IS_FOR_HOME ? come_home(s, REASON_REQUESTED) : MIN(r, 0);
 }
 
 static enum shepherd_next next_step(struct shepherd *s)
@@ -145,72 +150,94 @@ static enum shepherd_next next_step(struct shepherd *s)
 	return shepherd_next(s);
 }
 
-void shepherd_step(void *arg)
+static int poll_stops(struct shepherd *s)
 {
-	struct shepherd *s = arg;
+	int r;
+
+	s->stopped = poll_threads(s);
+	r = poll_children(s);
+	if (r < 0)
+		return r;
+	s->stop_pending = s->stopped;
+	stops_polled = true;
+	return 0;
+}
+
+static int serve_request(struct shepherd *s)
+{
+	int r = 0;
+
+	if (room_yields_to_writer(s))
+		r = disk_take(s, "a file that it maps is to be written, and its home has no room");
+	if (r != 0)
+		return MIN(r, 0);
+	r = room_admits_request(s);
+	return r > 0 ? come_home(s, s->request->reason) : r;
+}
+
+static int place_evicted(struct shepherd *s)
+{
+	int r = room_wants_disk(s) ? disk_take(s, "godwitd does not answer") : 0;
+
+	if (r < 0)
+		return r;
+	return s->request->room.stays ? room_stay(s) : 0;
+}
+
+/* Fails only with a pending fate. */
+static int take_step(struct shepherd *s, enum shepherd_next step)
+{
+	switch (step) {
+	case STEP_END:
+		return process_ended(s);
+	case STEP_ORDER:
+		return take_order(s, ORDER_NEW);
+	case STEP_STOP:
+		return deputy_handle_stop(take_ptr(s->stopped));
+	case STEP_MAIL:
+		return deputy_read_mail(s);
+	case STEP_READ:
+		return shepherd_read(s);
+	case STEP_POLL:
+		return poll_stops(s);
+	case STEP_WAKE:
+		return disk_wake(s);
+	case STEP_HOME:
+		return serve_request(s);
+	case STEP_ORDERED:
+		return come_home(s, REASON_REQUESTED);
+	case STEP_PUT_OFF:
+		return take_order(s, ORDER_PUT_OFF);
+	case STEP_STAY:
+		return place_evicted(s);
+	case STEP_SPILL:
+		return spill_round(s);
+	case STEP_CHECKPOINT:
+		return checkpoint_take(s);
+	case STEP_NOTHING:
+		break;
+	}
+	return 0;
+}
+
+void shepherd_step(struct shepherd *s)
+{
 	enum shepherd_next next, tried = STEP_NOTHING;
-	struct deputy *d;
 
 	stops_polled = false;
 	while ((next = next_step(s)) != STEP_NOTHING && next != tried) {
-		switch (next) {
-		case STEP_END:
-			process_ended(s);
-		case STEP_ORDER:
-			take_order(s, ORDER_NEW);
-			break;
-		case STEP_STOP:
-			d = s->stopped;
-			s->stopped = nullptr;
-			deputy_handle_stop(d);
-			break;
-		case STEP_MAIL:
-			deputy_read_mail(s);
-			break;
-		case STEP_READ:
-			shepherd_read(s);
-			break;
-		case STEP_POLL:
-			s->stopped = poll_threads(s);
-			poll_children(s);
-			s->stop_pending = s->stopped;
-			stops_polled = true;
-			break;
-		case STEP_WAKE:
-			disk_wake(s);
-			break;
-		case STEP_SPILL:
-			spill_round(s);
-			break;
-		case STEP_CHECKPOINT:
-			checkpoint_take(s);
-			break;
-		case STEP_HOME:
-			if (room_yields_to_writer(s) &&
-			    disk_take(s, "a file that it maps is to be written, and its home has no room"))
-				break;
-			if (room_admits_request(s))
-				come_home(s, s->request->reason);
-			break;
-		case STEP_ORDERED:
-			tried = next; /* If the return fails, it is tried again after the next event. */
-			come_home(s, REASON_REQUESTED);
-			break;
-		case STEP_STAY:
-			if (room_wants_disk(s))
-				(void)disk_take(s, "godwitd does not answer");
-			if (s->request->room.stays)
-				room_stay(s);
-			break;
-		default:
-			take_order(s, ORDER_PUT_OFF);
-			break;
-		}
+		int r = take_step(s, next);
+
+		if (fate_is_pending(s))
+			return;
+		assert(r == 0);
+		if (next == STEP_ORDERED) /* A return that has failed is tried again after the next event. */
+			tried = next;
 	}
 	jobctl_wake(s);
 	checkpoints_before_sleep(s);
 	if (loans_before_sleep(s) < 0)
-		deputy_lost(s, "its files cannot be looked after");
-	if (has_stop_events(s) || (s->link && link_pending(s->link)))
+		(void)deputy_lost(s, "its files cannot be looked after");
+	else if (has_stop_events(s) || (s->link && link_pending(s->link)))
 		loop_come_back(s->loop);
 }

@@ -22,6 +22,6 @@ enum shepherd_next {
 	STEP_CHECKPOINT
 };
 enum shepherd_next shepherd_next(const struct shepherd *s);
-void shepherd_step(void *arg); /* Does all that is due. `arg` is the shepherd. */
+void shepherd_step(struct shepherd *s); /* Does all that is due, or returns early with a pending fate. */
 
 #endif

@@ -154,8 +154,10 @@ int call_step_aside(struct deputy *d, int64_t ret)
 	d->state = DEPUTY_ASIDE;
 	if (r == 0)
 		r = deputy_is_free(d->s);
+	if (r < 0)
+		return r;
 	d->call.resumed = ret == -ERESTART_RESTARTBLOCK_;
-	return r < 0 ? r : call_rerun(d);
+	return call_rerun(d);
 }
 
 int call_interrupted(struct deputy *d)

@@ -177,7 +177,7 @@ int call_receive(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r == 0)
 		r = check_permitted(d);
 	if (r == 0 && fault_point(FAULT_SHEP_CALL) < 0)
-		deputy_lost(s, "fault point shep-call");
+		return deputy_lost(s, "fault point shep-call");
 	if (r < 0)
 		return r;
 	call_count(s, &m);

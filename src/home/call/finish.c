@@ -43,10 +43,10 @@
 
 int deputy_is_free(struct shepherd *s)
 {
-	int r;
+	int r = precopy_make_room(s);
 
-	precopy_make_room(s);
-	r = postcopy_drop(s);
+	if (r == 0)
+		r = postcopy_drop(s);
 	if (r == 0)
 		r = unmapped_drop_soon(s);
 	return r < 0 ? r : maxrss_count_soon(s);
@@ -124,9 +124,11 @@ static int forget_signal_action(struct finish *f)
 
 static int check_exec(struct finish *f)
 {
-	if (exec_returned(f->d, f->ret))
+	int r = exec_returned(f->d, f->ret);
+
+	if (r > 0)
 		f->home_reason = REASON_EXEC;
-	return 0;
+	return r;
 }
 
 static int check_procfs_open(struct finish *f)
@@ -229,7 +231,7 @@ static int collect_output(struct finish *f)
 	if (r < 0)
 		return r;
 	if (fault_point(FAULT_SHEP_REPLY) < 0)
-		deputy_lost(d->s, "fault point shep-reply");
+		return deputy_lost(d->s, "fault point shep-reply");
 	f->out = (struct wire_bytes){d->answer.len ? buf_head(&d->answer) : nullptr, d->answer.len};
 	d->s->bytes_out += f->out.len;
 	return 0;
@@ -295,7 +297,7 @@ static const struct finish_hook {
     {record_effects},
     {forget_signal_action},
     /* These find out whether the call must be repeated at home. A later reason replaces an earlier one. */
-    {check_exec}, /* This hook does not return if a new program has started. */
+    {check_exec}, /* This hook fails if a new program has started. */
     {check_procfs_open},
     {check_leases},
     {check_reserves},

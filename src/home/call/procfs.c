@@ -284,7 +284,7 @@ static int deliver_view(struct deputy *d, struct shepherd_view *k)
 	if (r == 0 && n && d->view->moves)
 		r = seek_descriptor(d, d->view->pos + n);
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(d->s);
+		return process_ended(d->s);
 	if (r != 0)
 		return r < 0 ? r : call_finish(d, -r);
 	k->pos = d->view->pos + n;
@@ -361,7 +361,7 @@ static bool waits_for_state(const struct deputy *d)
 }
 
 /* A `state` of 0 means that no answer has come. */
-static void go_on_with(struct deputy *d, char state)
+static int go_on_with(struct deputy *d, char state)
 {
 	int r;
 
@@ -370,7 +370,8 @@ static void go_on_with(struct deputy *d, char state)
 	if (r == 0)
 		r = state ? deliver_state(d, state) : leave_to_kernel(d);
 	if (call_conclude(d, r) < 0)
-		deputy_lost(d->s, "the deputy cannot read a file of /proc");
+		return deputy_lost(d->s, "the deputy cannot read a file of /proc");
+	return 0;
 }
 
 static void on_state(void *arg, int fd, uint32_t events)
@@ -379,7 +380,7 @@ static void on_state(void *arg, int fd, uint32_t events)
 	struct deputy *d = task_state_take(arg, fd, &state);
 
 	if (d && waits_for_state(d))
-		go_on_with(d, state);
+		(void)go_on_with(d, state);
 }
 
 static void on_poll(void *arg)
@@ -399,9 +400,9 @@ static void on_poll(void *arg)
 	}
 	s->procfs->look = any ? loop_add_timer(s->loop, clock_mono_ns() + POLL_NS, on_poll, s) : nullptr;
 	if (any && !s->procfs->look)
-		deputy_lost(s, "out of memory");
-	if (given_up)
-		go_on_with(given_up, 0);
+		(void)deputy_lost(s, "out of memory");
+	else if (given_up)
+		(void)go_on_with(given_up, 0);
 }
 
 /* If the kernel has supplied the start of the text, it also supplies the rest. */

@@ -21,6 +21,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "wire/reasons.h"
@@ -28,7 +29,7 @@
 #define SETTLE_NS (2 * NSEC_PER_SEC)
 
 /* The guest has been given the signal. The deputy's call, if it was in one, has been interrupted or has returned. */
-static void signal_given(struct deputy *d)
+static int signal_given(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	int r;
@@ -41,11 +42,12 @@ static void signal_given(struct deputy *d)
 			r = deputy_idle(d);
 	}
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
 }
 
 /* The call has left the kernel, with a result or with a restart code. */
-static void call_left(struct deputy *d, int64_t ret)
+static int call_left(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
 	const struct sysc_row *row = sysc_row(d->call.m.nr);
@@ -54,34 +56,36 @@ static void call_left(struct deputy *d, int64_t ret)
 	d->call.has_run = true;
 	if (partial_add(d, &ret) ? partial_next(d) : partial_after(d, ret)) {
 		if (call_rerun(d) < 0)
-			deputy_lost(s, "the rest of the call cannot be made");
-		return;
+			return deputy_lost(s, "the rest of the call cannot be made");
+		return 0;
 	}
 	if ((d->call.met & CALL_MET_ASIDE) && (image_is_restart(ret) || ret == -EINTR)) {
 		if (call_step_aside(d, ret) < 0)
-			deputy_lost(s, "the call cannot be made again");
-		return;
+			return deputy_lost(s, "the call cannot be made again");
+		return 0;
 	}
 	if (image_is_restart(ret) && !d->call.cut) {
 		/* A signal is pending. It shows at the next stop, or the kernel restarts the call by itself. */
 		(void)!tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
-		return;
+		return 0;
 	}
 	if (ret == -EINTR && !d->call.cut && (d->call.met & CALL_MET_IGNORED) && never_restarts) {
 		if (call_rerun(d) < 0)
-			deputy_lost(s, "the call cannot be made again");
-		return;
+			return deputy_lost(s, "the call cannot be made again");
+		return 0;
 	}
 	if (call_finish(d, ret) < 0)
-		deputy_lost(s, "the result cannot be sent");
+		return deputy_lost(s, "the result cannot be sent");
+	return 0;
 }
 
-static void at_exit(struct deputy *d)
+static int at_exit(struct deputy *d)
 {
 	struct regs regs;
 
 	if (tracee_get_regs(&d->t, &regs) == 0) /* This fails if the deputy was killed, and its end follows. */
-		call_left(d, (int64_t)REG_RESULT(&regs));
+		return call_left(d, (int64_t)REG_RESULT(&regs));
+	return 0;
 }
 
 /* SIGCONT has ended a group stop. The deputy starts the call that has waited for that, or becomes idle. */
@@ -97,7 +101,7 @@ static int continue_after_stop(struct deputy *d)
 }
 
 /* Job control has stopped or continued the deputy, or a PTRACE_INTERRUPT has taken effect late. */
-static void at_event(struct deputy *d)
+static int at_event(struct deputy *d)
 {
 	bool stopped = d->t.stop == TRACEE_GROUP;
 	int r;
@@ -110,7 +114,8 @@ static void at_event(struct deputy *d)
 		r = stopped ? deputy_idle(d) : continue_after_stop(d);
 	}
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(d->s, "the deputy cannot be resumed");
+		return deputy_lost(d->s, "the deputy cannot be resumed");
+	return 0;
 }
 
 /* The deputy has stopped before its posted call started. That stop is handled first, as for any idle deputy. */
@@ -130,6 +135,8 @@ static int finish_posted(struct deputy *d)
 	int r = deputy_take_stop(d);
 	bool only_ignored;
 
+	if (fate_is_pending(d->s))
+		return -ECANCELED;
 	d->state = DEPUTY_BUSY;
 	if (r < 0)
 		return r;
@@ -140,16 +147,16 @@ static int finish_posted(struct deputy *d)
 	return call_rerun(d);
 }
 
-/* Handles a stop during a posted call. Returns true if it is to be treated like a stop in an injected call. */
-static bool at_mailbox(struct deputy *d)
+/* Handles a stop during a posted call. Returns 1 if it is to be treated like a stop in an injected call. */
+static int at_mailbox(struct deputy *d)
 {
 	int where, r;
 
 	if (mailbox_ignores(d))
-		return false;
+		return 0;
 	r = where = mailbox_withdraw(d);
 	if (where == MAILBOX_WITHIN && d->t.stop != TRACEE_EVENT)
-		return true;
+		return 1;
 	if (where == MAILBOX_BEFORE) {
 		if (d->call.loan.resets && d->t.stop == TRACEE_SIGNAL)
 			signal_loan_back_off(d->s->signal_loan);
@@ -161,16 +168,16 @@ static bool at_mailbox(struct deputy *d)
 		d->call.phase = CALL_MADE;
 		r = jobctl_tell(d->s);
 		if (r == 0 && where == MAILBOX_WITHIN)
-			at_exit(d);
+			r = at_exit(d);
 		else if (r == 0)
-			call_left(d, d->call.result);
+			r = call_left(d, d->call.result);
 	}
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(d->s, "the deputy cannot go on with its call");
-	return false;
+		return deputy_lost(d->s, "the deputy cannot go on with its call");
+	return 0;
 }
 
-void deputy_read_mail(struct shepherd *s)
+int deputy_read_mail(struct shepherd *s)
 {
 	struct deputy *d = mailbox_take(s);
 	int r = d ? actions_tell(d) : 0;
@@ -181,38 +188,38 @@ void deputy_read_mail(struct shepherd *s)
 	}
 	if (r == 0)
 		r = signal_loan_settle(s);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	s->mail = d && s->threads_n > 1;
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(s, "the result cannot be sent");
+		return deputy_lost(s, "the result cannot be sent");
+	return 0;
 }
 
-void deputy_handle_stop(struct deputy *d)
+int deputy_handle_stop(struct deputy *d)
 {
-	struct shepherd *s = d->s;
+	bool in_posted_call = d->call.phase == CALL_POSTED && d->t.stop != TRACEE_RUNNING && d->t.stop != TRACEE_ENDED;
+	int r = in_posted_call ? at_mailbox(d) : 1;
 
-	if (d->call.phase == CALL_POSTED && d->t.stop != TRACEE_RUNNING && d->t.stop != TRACEE_ENDED && !at_mailbox(d))
-		return;
+	if (r <= 0)
+		return r;
 	switch (d->t.stop) {
 	case TRACEE_ENDED:
-		process_ended(s);
-		break;
+		return process_ended(d->s);
 	case TRACEE_ENTER:
 		(void)!call_entered(d);
-		break;
+		return 0;
 	case TRACEE_EXIT:
-		at_exit(d);
-		break;
+		return at_exit(d);
 	case TRACEE_SIGNAL:
 	case TRACEE_STEP:
-		if (signals_arrived(d) == ARRIVAL_GIVEN)
-			signal_given(d);
-		break;
+		r = signals_arrived(d);
+		return r == ARRIVAL_GIVEN ? signal_given(d) : MIN(r, 0);
 	case TRACEE_EVENT:
 	case TRACEE_GROUP:
-		at_event(d);
-		break;
+		return at_event(d);
 	default:
-		break;
+		return 0;
 	}
 }
 
@@ -256,7 +263,7 @@ int deputy_settle(struct deputy *d, int64_t *ret, struct err *e)
 		if (d->call.phase == CALL_POSTED && d->t.stop != TRACEE_RUNNING) {
 			r = settle_posted(d);
 		} else if (d->t.stop == TRACEE_SIGNAL) {
-			(void)signals_arrived(d);
+			r = signals_arrived(d);
 		} else if (d->t.stop == TRACEE_RUNNING) {
 			r = tracee_interrupt(&d->t);
 			if (r == 0)
@@ -267,11 +274,13 @@ int deputy_settle(struct deputy *d, int64_t *ret, struct err *e)
 		} else {
 			r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
 		}
+		if (fate_is_pending(s))
+			return -ECANCELED;
 		if (r < 0)
 			return err_reason(e, REASON_UNINTERRUPTIBLE, r, "call %s of process %d cannot be interrupted",
 					  sysc_name(d->call.m.nr), s->pid);
 		if (d->t.stop == TRACEE_ENDED)
-			process_ended(s);
+			return process_ended(s);
 	}
 	r = d->call.phase == CALL_DONE ? 0 : call_note_result(d);
 	if (r < 0)

@@ -5,8 +5,9 @@
 
 #include "home/core/shepherd.h"
 
-void deputy_read_mail(struct shepherd *s); /* Answers one posted call that has been made, if there is any. */
-void deputy_handle_stop(struct deputy *d); /* Handles the stop that d->t shows. */
+/* Answers one posted call that has been made, if there is any. */
+[[nodiscard]] int deputy_read_mail(struct shepherd *s);
+[[nodiscard]] int deputy_handle_stop(struct deputy *d); /* Handles the stop that d->t shows. */
 /* Ends the running call by interrupting it. *ret is its result or its restart code. */
 [[nodiscard]] int deputy_settle(struct deputy *d, int64_t *ret, struct err *e);
 

@@ -234,10 +234,14 @@ static int take_image(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = image_file_receive(s, s->undo->next_image, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	/* After a file that did not fit, the process is not stopped again until there is much more space. */
 	c->expected_bytes = link_bytes_sent(s->undo->next_image) * (r < 0 ? 2 : 1);
 	if (r == 0)
 		r = prepare_deputies(s, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == 0) {
 		link_free(s->undo->image);
 		s->undo->image = s->undo->next_image;
@@ -246,8 +250,8 @@ static int take_image(struct shepherd *s, struct err *e)
 		link_replay(s->undo->image);
 		r = snapshot_take(s, e);
 	}
-	shepherd_put_signals_back(s);
-	shepherd_resume_guest(s);
+	if (shepherd_put_signals_back(s) < 0 || shepherd_resume_guest(s) < 0)
+		return -ECANCELED;
 	return r;
 }
 
@@ -265,6 +269,8 @@ static int take_and_pay(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = take_image(s, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	now = clock_mono_ns();
 	schedule_note_taken(&c->schedule, now, now - begun, s->rss);
 	if (r == 0)
@@ -273,13 +279,15 @@ static int take_and_pay(struct shepherd *s, struct err *e)
 	return r;
 }
 
-void checkpoint_take(struct shepherd *s)
+int checkpoint_take(struct shepherd *s)
 {
 	struct checkpoints *c = s->checkpoints;
 	struct err e = {0};
 
 	c->due = false;
 	if (!shepherd_on_disk(s) && take_and_pay(s, &e) < 0) {
+		if (fate_is_pending(s))
+			return -ECANCELED;
 		if (strcmp(c->failure, e.text) != 0)
 			log_info("process %d gets no checkpoint: %s", s->pid, e.text);
 		c->schedule.not_before_ns = clock_mono_ns() + (e.code == -EAGAIN ? LOOK_NS : AFTER_FAILURE_NS);
@@ -294,4 +302,5 @@ void checkpoint_take(struct shepherd *s)
 	c->answers = c->ordered;
 	c->ordered = false;
 	c->untold = true;
+	return 0;
 }

@@ -37,7 +37,7 @@ void checkpoints_begin(struct shepherd *s); /* in a new loop, which may be a chi
 [[nodiscard]] int checkpoint_turn(struct shepherd *s, const uint8_t *body, size_t n); /* HELPER_CHECKPOINT_TURN */
 void checkpoints_daemon_gone(struct shepherd *s);
 bool checkpoint_is_due(const struct shepherd *s);
-void checkpoint_take(struct shepherd *s); /* STEP_CHECKPOINT */
+[[nodiscard]] int checkpoint_take(struct shepherd *s); /* STEP_CHECKPOINT */
 void checkpoints_before_sleep(struct shepherd *s); /* plans the next one, and tells godwitd what has changed */
 void checkpoint_drop(struct shepherd *s); /* none holds any more, without an effect */
 

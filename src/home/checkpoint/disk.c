@@ -28,6 +28,8 @@
 #include "home/signal/stop.h"
 #include "home/spill/rounds.h"
 
+#include <errno.h>
+
 #include "base/clock.h"
 #include "base/log.h"
 #include "wire/reasons.h"
@@ -63,24 +65,27 @@ static int freeze_guest(struct shepherd *s, struct err *e)
 	if (r < 0)
 		return r;
 	r = image_file_receive(s, s->undo->next_image, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r < 0) {
-		shepherd_put_signals_back(s);
-		shepherd_resume_guest(s);
+		if (shepherd_put_signals_back(s) < 0 || shepherd_resume_guest(s) < 0)
+			return -ECANCELED;
 		return r;
 	}
 	r = loans_prepare_deputy(s->threads[0]);
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = tracee_mask_all(&s->threads[i]->t);
 	if (r < 0)
-		deputy_lost(s, "the process makes no call");
+		return deputy_lost(s, "the process makes no call");
 	undo_note_masks(s);
 	s->move_bytes = link_bytes_sent(s->undo->next_image);
 	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
 	disk_replace_host(s, take_ptr(s->undo->next_image));
 	checkpoint_drop(s);
-	shepherd_resume_guest(s);
+	if (shepherd_resume_guest(s) < 0)
+		return -ECANCELED;
 	if (postcopy_drop(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
 	return 0;
 }
 
@@ -98,23 +103,24 @@ int disk_freeze(struct shepherd *s, struct err *e)
 	return r;
 }
 
-bool disk_take(struct shepherd *s, const char *why)
+int disk_take(struct shepherd *s, const char *why)
 {
 	char host[sizeof(s->host)];
 	struct err e = {0};
 
 	memcpy(host, s->host, sizeof(host));
 	if (disk_freeze(s, &e) < 0) {
+		if (fate_is_pending(s))
+			return -ECANCELED;
 		log_warn("process %d cannot be frozen: %s", s->pid, e.text);
-		return false;
+		return 0;
 	}
 	log_warn("process %d has left %s for the disk, as %s", s->pid, host, why);
 	tty_notice_owner(s->pid,
 			 "%s (process %d) had to leave %s, as %s. It is frozen on disk, and goes on when godwitd has "
 			 "found room for it.",
 			 s->facts.comm, s->pid, host, why);
-	room_evicted(s, REASON_THAWED);
-	return true;
+	return room_evicted(s, REASON_THAWED) < 0 ? -ECANCELED : 1;
 }
 
 bool disk_has_signal(const struct shepherd *s)
@@ -122,7 +128,7 @@ bool disk_has_signal(const struct shepherd *s)
 	return shepherd_on_disk(s) && threads_signal_held(s);
 }
 
-void disk_wake(struct shepherd *s)
+int disk_wake(struct shepherd *s)
 {
 	uint64_t later = 0;
 	int r = 0;
@@ -139,8 +145,10 @@ void disk_wake(struct shepherd *s)
 	}
 	if (r == 0)
 		r = undo_set_masks(s, later | s->facts.sig_caught);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	retry_drop_signal(s);
 	if (r < 0 || deputy_idle_all(s) < 0)
-		deputy_lost(s, "a signal cannot be kept for later");
-	room_evicted(s, REASON_THAWED);
+		return deputy_lost(s, "a signal cannot be kept for later");
+	return room_evicted(s, REASON_THAWED);
 }

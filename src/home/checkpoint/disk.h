@@ -8,10 +8,10 @@
 [[nodiscard]] int disk_freeze(struct shepherd *s, struct err *e); /* after an error it goes on where it was */
 /* The guest is ended, and this file, which is taken over, has the image. The deputies are let alone. */
 void disk_replace_host(struct shepherd *s, struct link *file);
-/* Freezes a guest that cannot stay on its host, and asks godwitd for room. Returns false if the disk does not take it.
- */
-bool disk_take(struct shepherd *s, const char *why);
+/* Freezes a guest that cannot stay on its host, and asks godwitd for room. Returns 1, or 0 if the disk does not take
+ * it. */
+[[nodiscard]] int disk_take(struct shepherd *s, const char *why);
 bool disk_has_signal(const struct shepherd *s); /* for which the process has to run */
-void disk_wake(struct shepherd *s); /* STEP_WAKE: it does so as soon as there is room */
+[[nodiscard]] int disk_wake(struct shepherd *s); /* STEP_WAKE: it does so as soon as there is room */
 
 #endif

@@ -54,13 +54,14 @@ int image_file_receive(struct shepherd *s, struct link *file, struct err *e)
 	int r = 0;
 
 	do {
-		shepherd_next_part(s, &h, &body);
+		if (shepherd_next_part(s, &h, &body) < 0)
+			return -ECANCELED;
 		if (r == 0)
 			r = write_part(file, &h, body, e);
 		if (clock_mono_ns() < looked_ns + LOOK_NS)
 			continue;
 		if (deputy_ends(s) || deputy_obeys_end(s))
-			deputy_lost(s, "it was ended while its image was written");
+			return deputy_lost(s, "it was ended while its image was written");
 		looked_ns = clock_mono_ns();
 	} while (h.type != WIRE_IMAGE_END);
 	return r;

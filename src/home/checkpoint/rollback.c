@@ -38,6 +38,8 @@ static int stop_deputy(struct deputy *d, struct err *e)
 	int64_t ret;
 	int r = d->state == DEPUTY_BUSY ? deputy_settle(d, &ret, e) : 1;
 
+	if (fate_is_pending(d->s))
+		return -ECANCELED;
 	if (r == 0)
 		effects_after_call(d, ret);
 	if (r >= 0)
@@ -59,6 +61,8 @@ static int stop_all(struct shepherd *s, struct err *e)
 	s->stopped = nullptr;
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == 0 && undo_holds(s) && !link_file_is_intact(s->undo->image))
 		r = err_set(e, -EIO, "its file in %s is damaged", s->directory);
 	snapshot_check(s);
@@ -157,6 +161,8 @@ bool rollback_try(struct shepherd *s)
 		r = err_reason(&e, REASON_FAULT, -EIO, "fault point shep-go-back");
 	if (r == 0)
 		r = go_back(s, &e);
+	if (fate_is_pending(s))
+		return false;
 	if (r < 0) {
 		log_warn("process %d cannot go back to its checkpoint: %s", s->pid, e.code ? e.text : strerror(-r));
 		s->state = SHEPHERD_ENDS;

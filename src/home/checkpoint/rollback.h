@@ -5,7 +5,8 @@
 
 #include "home/core/shepherd.h"
 
-/* In SHEPHERD_ENDS, with no other function entered. True: the process is frozen on disk, in SHEPHERD_RUNS. */
+/* Must be called in SHEPHERD_ENDS, with no handler in progress. Returns true if the process is now frozen on disk, in
+ * SHEPHERD_RUNS. After false, a further fate may be pending. */
 [[nodiscard]] bool rollback_try(struct shepherd *s);
 
 #endif

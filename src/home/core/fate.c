@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Records that the process has ended, is lost, or runs another program at home. end.c then acts on that.
- * Promise: a fate is only replaced by a later one in enum fate. Must not: do more than record the fate and unwind, as
- * its callers may be in the middle of anything.
+ * Promise: a fate is only replaced by a later one in enum fate. Must not: do more than record the fate, as its
+ * callers may be in the middle of anything.
  */
 #include "fate.h"
 #include "deputy.h"
-#include "unwind.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -28,8 +27,7 @@ void end_forget(struct shepherd *s)
 	*s->ending = (struct ending){0};
 }
 
-[[noreturn]] static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why);
-static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why)
+static int note_fate(struct shepherd *s, enum fate fate, unsigned reason, const char *why)
 {
 	struct ending *e = s->ending;
 
@@ -39,24 +37,34 @@ static void note_fate(struct shepherd *s, enum fate fate, unsigned reason, const
 		e->reason = reason;
 		(void)snprintf(e->why, sizeof(e->why), "%s", why);
 	}
+	e->pending = true;
+	return -ECANCELED;
+}
+
+bool fate_take(struct shepherd *s)
+{
+	if (!s->ending->pending)
+		return false;
+	assert(s->ending->fate != FATE_NONE);
+	s->ending->pending = false;
 	s->state = SHEPHERD_ENDS;
-	shepherd_unwind();
+	return true;
 }
 
-void deputy_lost(struct shepherd *s, const char *why)
+int deputy_lost(struct shepherd *s, const char *why)
 {
-	note_fate(s, FATE_LOST, REASON_LINK_LOST, why);
+	return note_fate(s, FATE_LOST, REASON_LINK_LOST, why);
 }
 
-void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
+int deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
 {
-	note_fate(s, FATE_LOST, reason, why);
+	return note_fate(s, FATE_LOST, reason, why);
 }
 
-void host_lost(struct shepherd *s, unsigned reason, const char *why)
+int host_lost(struct shepherd *s, unsigned reason, const char *why)
 {
-	s->ending->by_host = s->ending->fate == FATE_NONE;
-	note_fate(s, FATE_LOST, reason, why);
+	s->ending->by_host |= s->ending->fate == FATE_NONE;
+	return note_fate(s, FATE_LOST, reason, why);
 }
 
 const char *end_take_lost_host(struct shepherd *s)
@@ -67,19 +75,19 @@ const char *end_take_lost_host(struct shepherd *s)
 	return lost ? s->ending->why : nullptr;
 }
 
-void deputy_kill(struct shepherd *s, unsigned reason, const char *why)
+int deputy_kill(struct shepherd *s, unsigned reason, const char *why)
 {
-	note_fate(s, FATE_KILL, reason, why);
+	return note_fate(s, FATE_KILL, reason, why);
 }
 
-void process_ended(struct shepherd *s)
+int process_ended(struct shepherd *s)
 {
-	note_fate(s, FATE_EXITED, 0, "");
+	return note_fate(s, FATE_EXITED, 0, "");
 }
 
-void process_executed(struct shepherd *s)
+int process_executed(struct shepherd *s)
 {
-	note_fate(s, FATE_EXECUTED, 0, "");
+	return note_fate(s, FATE_EXECUTED, 0, "");
 }
 
 bool deputy_ends(const struct shepherd *s)

@@ -179,7 +179,7 @@ int mailbox_prepare(struct deputy *d)
 	if (r == 0 && d->place && d->place->bell == BELL_UNTRIED)
 		r = try_bell(d);
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(d->s);
+		return process_ended(d->s);
 	return r < 0 ? r : d->place && d->place->bell == BELL_RINGS;
 }
 

@@ -49,8 +49,8 @@ static int needs_home(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r == 0 && !m.nr && m.reason == REASON_HOST_MEMORY && spill_is_wanted(s))
 		return 0;
 	if (r == 0 && !m.nr && (m.reason == REASON_EVICTED || m.reason == REASON_HOST_MEMORY))
-		room_evicted(s, m.reason);
-	else if (r == 0)
+		return room_evicted(s, m.reason);
+	if (r == 0)
 		shepherd_want_home(s, m.reason, m.nr);
 	return r;
 }
@@ -67,9 +67,9 @@ static int guest_died(struct shepherd *s, const uint8_t *body, size_t n)
 		(void)snprintf(text, sizeof(text),
 			       "its temporary file in " DIRECT_TEMPORARY_DIR " there has failed: %s",
 			       strerror(-wire_errno(m.status)));
-		deputy_lost_for(s, REASON_HOST_KILLED, text);
+		return deputy_lost_for(s, REASON_HOST_KILLED, text);
 	}
-	host_lost(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
+	return host_lost(s, REASON_HOST_KILLED, reason_sentence(REASON_HOST_KILLED));
 }
 
 static int memory_is_there(struct shepherd *s, const uint8_t *body, size_t n)
@@ -201,12 +201,12 @@ int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_
 	return settled < 0 ? settled : r;
 }
 
-void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
+int shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
 {
 	char text[200];
 
 	if (error == -ETIMEDOUT)
-		deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");
+		return deputy_lost_for(s, REASON_TIMEOUT, "its task at home did not get a processor in time");
 	if (error == -EPROTO)
 		(void)snprintf(text, sizeof(text),
 			       "its host sends %s, which it must not, or not so, while the process %s",
@@ -214,31 +214,34 @@ void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error)
 	else
 		(void)snprintf(text, sizeof(text), "its home cannot handle the host's %s: %s", wire_type_name(h->type),
 			       strerror(-error));
-	deputy_lost(s, text);
+	return deputy_lost(s, text);
 }
 
 /* Lent signals have come back. If a call follows, the deputy unblocks them along with it, and need not be stopped. */
 static int go_on_behind_loan(struct shepherd *s, struct wire_header *h)
 {
 	const uint8_t *body;
-	bool more = shepherd_receive(s, h, &body);
-	int r = more && h->type == WIRE_CALL ? 0 : signal_loan_settle(s);
+	int more = shepherd_receive(s, h, &body), r;
 
+	if (more < 0)
+		return more;
+	r = more && h->type == WIRE_CALL ? 0 : signal_loan_settle(s);
 	return r < 0 || !more ? r : shepherd_frame(s, h, body);
 }
 
-void shepherd_read(struct shepherd *s)
+int shepherd_read(struct shepherd *s)
 {
 	struct wire_header h;
 	const uint8_t *body;
-	int r;
+	int r = shepherd_receive(s, &h, &body);
 
-	if (!shepherd_receive(s, &h, &body))
-		return;
+	if (r <= 0)
+		return r;
 	heartbeat_heard(s);
 	r = handle_frame(s, &h, body);
 	if (r >= 0 && signal_loan_lingers(s))
 		r = go_on_behind_loan(s, &h);
 	if (r < 0)
-		shepherd_refuse(s, &h, r);
+		return shepherd_refuse(s, &h, r);
+	return 0;
 }

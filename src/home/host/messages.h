@@ -5,10 +5,10 @@
 
 #include "home/core/shepherd.h"
 
-void shepherd_read(struct shepherd *s); /* Handles the next message, if one has arrived. */
+[[nodiscard]] int shepherd_read(struct shepherd *s); /* Handles the next message, if one has arrived. */
 /* Returns 1 if the frame was handled, and 0 if it may be part of the awaited image. Pass an error to
- * shepherd_refuse(). */
+ * shepherd_refuse(), which records that the process is lost, and always fails. */
 [[nodiscard]] int shepherd_frame(struct shepherd *s, const struct wire_header *h, const uint8_t *body);
-[[noreturn]] void shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error);
+[[nodiscard]] int shepherd_refuse(struct shepherd *s, const struct wire_header *h, int error);
 
 #endif

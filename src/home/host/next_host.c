@@ -158,8 +158,7 @@ static int start_layout(struct shepherd *s, struct err *e)
 	n->state = NEXT_LAYS_OUT;
 	n->answer = ANSWER_AWAITED;
 	prompt_hurry(&s->relaxed, true);
-	(void)!shepherd_send(s);
-	return 1;
+	return shepherd_send(s) < 0 ? -ECANCELED : 1;
 }
 
 static int take_link(struct shepherd *s, struct link **ret, struct err *e)

@@ -24,6 +24,7 @@
 #include "room.h"
 #include "status.h"
 
+#include <errno.h>
 #include <linux/ioprio.h>
 #include <sys/param.h>
 #include <sys/resource.h>
@@ -67,7 +68,9 @@ int ping_answered(struct shepherd *s, const uint8_t *body, size_t n)
 		s->status_due = true;
 	}
 	if (r == 0)
-		room_measured(s, m.id);
+		r = room_measured(s, m.id);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	limit_look(s, earlier_us);
 	tell_daemon(s);
 	if (r < 0 || !m.id) /* A pong without an id precedes a call, which has the peak counted. */
@@ -78,7 +81,7 @@ int ping_answered(struct shepherd *s, const uint8_t *body, size_t n)
 
 /* A host owes its guests no more than its own users, so a negative nice value counts as 0. While the shepherd drives a
  * deputy step by step, the deputy has the shepherd's value. */
-static void tell_nice(struct shepherd *s)
+static int tell_nice(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
@@ -90,8 +93,9 @@ static void tell_nice(struct shepherd *s)
 		d->nice_told = nice;
 		if (wire_nice_encode(&(struct wire_nice){.tid = d->t.pid, .nice = (uint8_t)nice}, link_out(s->link)) <
 		    0)
-			deputy_lost(s, "out of memory");
+			return deputy_lost(s, "out of memory");
 	}
+	return 0;
 }
 
 /* The shepherd reads and writes files in the process's place. It cannot take a class that only root may choose. */
@@ -114,19 +118,30 @@ static void log_compression(struct shepherd *s)
 	s->heartbeat->compresses = compresses;
 }
 
+static void on_search(void *arg);
+
 /* Checks the connections of both links, and reconnects those that have failed. */
-static void check_connections(void *arg)
+static int check_connections(struct shepherd *s)
 {
-	struct shepherd *s = arg;
 	uint64_t ns;
+	int searches;
 
 	s->heartbeat->search = nullptr;
 	(void)link_look(s->link); /* shepherd_next() finds the outcome. */
-	ns = postcopy_check_link(s) ? link_search_ns(s->postcopy->from) : UINT64_MAX;
+	searches = postcopy_check_link(s);
+	if (searches < 0)
+		return searches;
+	ns = searches ? link_search_ns(s->postcopy->from) : UINT64_MAX;
 	if (link_searches(s->link))
 		ns = MIN(ns, link_search_ns(s->link));
 	if (ns != UINT64_MAX)
-		s->heartbeat->search = loop_add_timer(s->loop, clock_mono_ns() + ns, check_connections, s);
+		s->heartbeat->search = loop_add_timer(s->loop, clock_mono_ns() + ns, on_search, s);
+	return 0;
+}
+
+static void on_search(void *arg)
+{
+	(void)check_connections(arg);
 }
 
 static uint64_t interval_ns(const struct heartbeat *h, uint64_t ping_id)
@@ -142,9 +157,8 @@ static bool is_in_move(const struct shepherd *s)
 }
 
 /* A home may have thousands of guests elsewhere, most of which only compute. So calm guests get fewer pings. */
-void ping_send(void *arg)
+int ping_send(struct shepherd *s)
 {
-	struct shepherd *s = arg;
 	struct wire_link_ping m = {.id = ++s->heartbeat->ping_id, .treat = s->heartbeat->treat};
 	uint64_t now = clock_mono_ns();
 	bool calm = s->heartbeat->guest_calm && s->calls == s->heartbeat->calls &&
@@ -157,21 +171,29 @@ void ping_send(void *arg)
 	s->heartbeat->sent_ns = now;
 	heartbeat_note_stall(s, now);
 	if (now > s->heard_ns + heartbeat_wait_ns(s))
-		heartbeat_give_up(s);
+		return heartbeat_give_up(s);
 	heartbeat_report_silence(s);
-	if (!s->heartbeat->search)
-		check_connections(s);
+	if (!s->heartbeat->search && check_connections(s) < 0)
+		return -ECANCELED;
 	shepherd_clocks(&m.home_mono_ns, &m.home_real_ns, &m.home_boot_ns);
 	if (wire_link_ping_encode(&m, link_out(s->link)) < 0 || loans_review(s) < 0)
-		deputy_lost(s, "out of memory");
-	tell_nice(s);
+		return deputy_lost(s, "out of memory");
+	if (tell_nice(s) < 0)
+		return -ECANCELED;
 	take_io_priority(s);
 	log_compression(s);
-	(void)!shepherd_send(s);
+	if (shepherd_send(s) < 0)
+		return -ECANCELED;
 	if (deferred_make_soon(s) < 0 || unmapped_drop_soon(s) < 0)
-		deputy_lost(s, "the deputy cannot close or unmap a file");
+		return deputy_lost(s, "the deputy cannot close or unmap a file");
 	prompt_hurry(&s->relaxed, is_in_move(s));
 	heartbeat_schedule(s, interval_ns(s->heartbeat, m.id));
 	if (postcopy_drop(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
+}
+
+void ping_on_timer(void *arg)
+{
+	(void)ping_send(arg);
 }

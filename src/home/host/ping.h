@@ -6,7 +6,8 @@
 #include "home/core/shepherd.h"
 
 [[nodiscard]] int ping_answered(struct shepherd *s, const uint8_t *body, size_t n); /* Handles LINK_PONG. */
-/* Sends LINK_PING, does the periodic work, and schedules the next ping. `arg` is the shepherd. */
-void ping_send(void *arg);
+/* Sends LINK_PING, does the periodic work, and schedules the next ping. */
+[[nodiscard]] int ping_send(struct shepherd *s);
+void ping_on_timer(void *arg); /* Calls ping_send() for the event loop. `arg` is the shepherd. */
 
 #endif

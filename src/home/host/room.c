@@ -46,22 +46,27 @@
 
 /* After `pkill -u` the process has the signal, too, and may have to save its work soon. So it runs while its memory
  * comes. */
-static void call_home(struct shepherd *s)
+static int call_home(struct shepherd *s)
 {
 	bool has_next_host = next_host_order(s) || next_host_is_awaited(s);
+	int r = 0;
 
 	s->request->room.may_return = true;
-	if (!precopy_is_possible(s) || freezer_holds(s->pid) || has_next_host || !precopy_start(s))
+	if (precopy_is_possible(s) && !freezer_holds(s->pid) && !has_next_host)
+		r = precopy_start(s);
+	if (r == 0)
 		shepherd_want_home_now(s, REASON_LEAVING);
-	else
+	if (r > 0)
 		s->request->follows = true;
+	return MIN(r, 0);
 }
 
-static void decide(struct shepherd *s)
+static int decide(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 	bool on_disk = shepherd_on_disk(s), granted = r->answer == ROOM_GRANTED;
 	bool did_fit = r->answer == ROOM_UNANSWERED && !r->none && !on_disk && !r->evicted;
+	bool obeys_call = (granted || did_fit) && r->called && s->host[0];
 
 	loop_remove(take_ptr(r->timer));
 	r->state = ROOM_CALM;
@@ -76,24 +81,26 @@ static void decide(struct shepherd *s)
 	r->may_thaw = granted && on_disk;
 	if (granted && r->evicted && (!s->request->pending || s->request->optional))
 		shepherd_want_home(s, r->evicted, 0);
-	else if ((granted || did_fit) && r->called && s->host[0])
-		call_home(s);
+	else if (obeys_call && call_home(s) < 0)
+		return -ECANCELED;
 	r->called &= on_disk && r->answer == ROOM_UNANSWERED; /* The next daemon is asked. */
+	return 0;
 }
 
 static void on_late(void *arg);
 
-void room_await(struct shepherd *s, uint64_t ns)
+int room_await(struct shepherd *s, uint64_t ns)
 {
 	struct room *r = &s->request->room;
 
 	loop_remove(r->timer);
 	r->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, on_late, s);
 	if (!r->timer)
-		decide(s);
+		return decide(s);
+	return 0;
 }
 
-void room_ask(struct shepherd *s)
+int room_ask(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 	bool has_other_way = s->request->optional || leases_any_broken(s); /* The guest can stay, or wait on disk. */
@@ -105,9 +112,8 @@ void room_ask(struct shepherd *s)
 	r->state = ROOM_ASKED;
 	r->answer = ROOM_UNANSWERED;
 	if (orders_connection(s) >= 0 && wire_helper_room_ask_encode(&m, &b) == 0 && shepherd_say(s, &b) == 0)
-		room_await(s, ANSWER_NS);
-	else
-		decide(s);
+		return room_await(s, ANSWER_NS);
+	return decide(s);
 }
 
 static void on_late(void *arg)
@@ -117,16 +123,16 @@ static void on_late(void *arg)
 
 	r->timer = nullptr;
 	if (r->state == ROOM_MEASURES) {
-		room_ask(s);
+		(void)room_ask(s);
 		return;
 	}
 	if (r->state != ROOM_CALM)
 		log_warn("godwitd has not said in time where process %d has room", s->pid);
 	if (r->state != ROOM_ASKED || !shepherd_on_disk(s)) /* On disk, a late answer is just as good. */
-		decide(s);
+		(void)decide(s);
 }
 
-void room_evicted(struct shepherd *s, unsigned reason)
+int room_evicted(struct shepherd *s, unsigned reason)
 {
 	struct room *r = &s->request->room;
 
@@ -134,15 +140,14 @@ void room_evicted(struct shepherd *s, unsigned reason)
 	r->postponed = 0;
 	r->yields_to_writer = false;
 	if (r->state != ROOM_CALM)
-		return;
+		return 0;
 	if (shepherd_on_disk(s)) {
 		shepherd_say_status(s); /* godwitd may not know yet where the process is. */
-		room_ask(s);
-		return;
+		return room_ask(s);
 	}
 	r->state = ROOM_MEASURES;
 	r->ping_id = heartbeat_at_once(s);
-	room_await(s, MEASURE_NS);
+	return room_await(s, MEASURE_NS);
 }
 
 /* Godwit and the process have both been told to end, and no daemon is left to grant the memory for its handler. */
@@ -155,12 +160,13 @@ static void on_shutdown_late(void *arg)
 	if (!shepherd_on_disk(s) || !r->called)
 		return;
 	if (orders_connection(s) < 0 && inspect_pending(s->pid, SIGTERM))
-		deputy_kill(s, REASON_NO_DAEMON,
-			    "it has got SIGTERM, and godwitd is not running to find memory for it");
-	r->shutdown_timer = loop_add_timer(s->loop, clock_mono_ns() + SHUTDOWN_NS, on_shutdown_late, s);
+		(void)deputy_kill(s, REASON_NO_DAEMON,
+				  "it has got SIGTERM, and godwitd is not running to find memory for it");
+	else
+		r->shutdown_timer = loop_add_timer(s->loop, clock_mono_ns() + SHUTDOWN_NS, on_shutdown_late, s);
 }
 
-void room_called(struct shepherd *s)
+int room_called(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 
@@ -168,7 +174,8 @@ void room_called(struct shepherd *s)
 	if (shepherd_on_disk(s) && !r->shutdown_timer)
 		r->shutdown_timer = loop_add_timer(s->loop, clock_mono_ns() + SHUTDOWN_NS, on_shutdown_late, s);
 	if (r->state == ROOM_CALM)
-		room_ask(s);
+		return room_ask(s);
+	return 0;
 }
 
 int room_measure(struct shepherd *s, const uint8_t *body, size_t n)
@@ -176,11 +183,11 @@ int room_measure(struct shepherd *s, const uint8_t *body, size_t n)
 	if (s->link)
 		s->request->room.daemon_ping_id = heartbeat_at_once(s);
 	if (shepherd_on_disk(s))
-		room_measured(s, UINT64_MAX);
+		return room_measured(s, UINT64_MAX);
 	return 0;
 }
 
-void room_measured(struct shepherd *s, uint64_t ping_id)
+int room_measured(struct shepherd *s, uint64_t ping_id)
 {
 	struct room *r = &s->request->room;
 
@@ -193,7 +200,8 @@ void room_measured(struct shepherd *s, uint64_t ping_id)
 			(void)shepherd_try_say(s, &b); /* If this is dropped, godwitd goes by the last figures. */
 	}
 	if (r->state == ROOM_MEASURES && ping_id >= r->ping_id)
-		room_ask(s);
+		return room_ask(s);
+	return 0;
 }
 
 int room_told(struct shepherd *s, const uint8_t *body, size_t n)
@@ -210,13 +218,11 @@ int room_told(struct shepherd *s, const uint8_t *body, size_t n)
 	r->answer = r->none ? ROOM_REFUSED : ROOM_GRANTED;
 	r->state = ROOM_ELSEWHERE;
 	if (m.room == HELPER_ROOM_WAIT)
-		room_await(s, ELSEWHERE_NS);
-	else
-		decide(s);
-	return 0;
+		return room_await(s, ELSEWHERE_NS);
+	return decide(s);
 }
 
-void room_daemon_gone(struct shepherd *s)
+int room_daemon_gone(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 
@@ -224,15 +230,17 @@ void room_daemon_gone(struct shepherd *s)
 	r->answer = ROOM_UNANSWERED;
 	r->awaits_daemon_until_ns = MAX(r->awaits_daemon_until_ns, clock_mono_ns() + SHUTDOWN_NS);
 	if (r->state == ROOM_ASKED || r->state == ROOM_ELSEWHERE)
-		decide(s);
+		return decide(s);
+	return 0;
 }
 
-void room_daemon_came(struct shepherd *s)
+int room_daemon_came(struct shepherd *s)
 {
 	const struct room *r = &s->request->room;
 
 	if (shepherd_on_disk(s) && (r->evicted || r->called))
-		room_ask(s);
+		return room_ask(s);
+	return 0;
 }
 
 void room_guest_freezes(struct shepherd *s)

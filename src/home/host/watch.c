@@ -20,12 +20,11 @@ static void on_link(void *arg, int fd, uint32_t events)
 
 	(void)fd;
 	(void)events;
-	shepherd_read(s);
+	(void)shepherd_read(s);
 }
 
-static void watch_socket(void *arg)
+static int watch_socket(struct shepherd *s)
 {
-	struct shepherd *s = arg;
 	const char *address = link_found_at(s->link, &s->port);
 
 	if (address) /* The shepherds of the process's children connect there. */
@@ -33,7 +32,8 @@ static void watch_socket(void *arg)
 	loop_remove(s->link_watch);
 	s->link_watch = loop_add_fd(s->loop, link_fd(s->link), EPOLLIN, on_link, s);
 	if (!s->link_watch || postcopy_watch(s) < 0)
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
+	return 0;
 }
 
 static void connected_anew(void *arg)
@@ -41,25 +41,26 @@ static void connected_anew(void *arg)
 	struct shepherd *s = arg;
 
 	s->address_in_doubt = true;
-	watch_socket(s);
+	(void)watch_socket(s); /* The link takes no error from here, but refuses the next exchange. */
 }
 
-void shepherd_watch_link(struct shepherd *s)
+int shepherd_watch_link(struct shepherd *s)
 {
 	const struct link_way way = {.run_dir = s->run_dir, .node = s->host, .anew = connected_anew, .arg = s};
 	bool first = !s->link_watch;
 	struct err e;
 
 	s->heard_ns = clock_mono_ns();
-	watch_socket(s);
+	if (watch_socket(s) < 0)
+		return -ECANCELED;
 	if (link_last(s->link, &way, &e) < 0)
-		deputy_lost(s, e.text);
+		return deputy_lost(s, e.text);
 	if (stats_tell_host(s) < 0)
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
 	if (first) {
 		heartbeat_start(s);
-		ping_send(s);
-	} else { /* The new host has yet to learn how fast its counter runs. */
-		heartbeat_soon(s);
+		return ping_send(s);
 	}
+	heartbeat_soon(s); /* The new host has yet to learn how fast its counter runs. */
+	return 0;
 }

@@ -5,6 +5,6 @@
 
 #include "home/core/shepherd.h"
 
-void shepherd_watch_link(struct shepherd *s);
+[[nodiscard]] int shepherd_watch_link(struct shepherd *s);
 
 #endif

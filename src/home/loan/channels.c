@@ -270,7 +270,7 @@ void channels_come_back(struct shepherd *s, uint64_t ns)
 	loop_remove(all->timer);
 	all->timer = loop_add_timer(s->loop, all->timer_ns = due, on_time, s);
 	if (!all->timer)
-		deputy_lost(s, "out of memory");
+		(void)deputy_lost(s, "out of memory");
 }
 
 static int serve_channel(struct shepherd *s, struct channel *c)

@@ -412,8 +412,7 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
-	temporary_put(s, f->own, &f->back, m.content, m.at);
-	return 0;
+	return temporary_put(s, f->own, &f->back, m.content, m.at);
 }
 
 /* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
@@ -441,8 +440,11 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		if (t->data[LOAN_TAG_STAT].len != sizeof(st))
 			return -EPROTO;
 		memcpy(&st, t->data[LOAN_TAG_STAT].data, sizeof(st));
-		temporary_finish(s, f->own, &f->back, &st, position);
-		temporary_replace_soon(s, &f->back, f->loan.fds, f->loan.fds_n);
+		r = temporary_finish(s, f->own, &f->back, &st, position);
+		if (r == 0)
+			r = temporary_replace_soon(s, &f->back, f->loan.fds, f->loan.fds_n);
+		if (r < 0)
+			return r;
 	} else if (lseek(f->own, (off_t)position, SEEK_SET) < 0) {
 		r = -errno;
 	}
@@ -481,6 +483,8 @@ int direct_returned(struct shepherd *s, struct loan *l, enum loan_how how, const
 	note_answer(s, f, how);
 	if (how == LOAN_USED)
 		r = take_back_used(s, f, t);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (how == LOAN_CLOSED)
 		r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = l->fd});
 	if (f->kind == DIRECT_TEMPORARY)

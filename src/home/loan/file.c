@@ -211,11 +211,12 @@ static int offer_file(struct deputy *d, int64_t ret)
 int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
+	bool may_have_met_lease = (ret == -EAGAIN || ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr);
 	int r;
 
-	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
-	if ((ret == -EAGAIN || ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr))
-		loans_broken(s);
+	/* The recall reaches the host before the reply, and the host makes the call again. */
+	if (may_have_met_lease && loans_broken(s) < 0)
+		return -ECANCELED;
 	sharers_note_trip(d);
 	r = changes_writes(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0 && (ret == -ENOSPC || sysc_stores(d->call.m.nr))) /* writing ahead counts on free space */

@@ -184,10 +184,11 @@ int loans_allow(struct shepherd *s, bool allowed)
 	return r < 0 ? r : shepherd_send(s);
 }
 
-void loans_broken(struct shepherd *s)
+int loans_broken(struct shepherd *s)
 {
 	if (s->link && recall_failing(s, LOAN_CHECK_LEASE) != 0)
-		(void)!shepherd_send(s);
+		return shepherd_send(s);
+	return 0;
 }
 
 /* ---- calls ----------------------------------------------------------------------------------------------------- */
@@ -202,9 +203,7 @@ int loans_prepare_deputy(struct deputy *d)
 {
 	int r = deferred_make(d);
 
-	if (r == 0)
-		temporary_replace(d);
-	return r;
+	return r < 0 ? r : temporary_replace(d);
 }
 
 int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file)

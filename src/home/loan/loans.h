@@ -31,7 +31,7 @@ int64_t loans_result(struct deputy *d, int64_t ret);
 [[nodiscard]] int loans_offer(struct deputy *d, int64_t ret, struct described *ret_file);
 
 [[nodiscard]] int loans_message(struct shepherd *s, const struct wire_header *h, const uint8_t *body);
-void loans_broken(struct shepherd *s); /* Recalls the files whose leases another process waits for. */
+[[nodiscard]] int loans_broken(struct shepherd *s); /* Recalls the files whose leases another process waits for. */
 /* Returns true if the call has found no space, but may find it at home, where none is reserved. */
 bool reserves_may_have_failed(const struct deputy *d, int64_t ret);
 void reserves_forget(struct shepherd *s); /* Frees the reserved space when no file is lent any more. */

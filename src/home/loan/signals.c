@@ -196,6 +196,8 @@ static int take_actions(struct deputy *d, struct wire_bytes actions, uint64_t le
 	struct loan_action x;
 	int r = stop_deputy(d);
 
+	if (r < 0)
+		return r;
 	undo_note_effect(d->s, EFFECT_CALL, sysc_name(SYS_rt_sigaction));
 	for (size_t at = 0; r == 0 && at < actions.len; at += sizeof(x)) {
 		memcpy(&x, actions.data + at, sizeof(x));

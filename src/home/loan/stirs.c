@@ -54,7 +54,7 @@ static int collect(struct shepherd *s)
 static void on_stir(void *arg, int fd, uint32_t events)
 {
 	if (collect(arg) < 0)
-		deputy_lost(arg, "out of memory");
+		(void)deputy_lost(arg, "out of memory");
 }
 
 int stirs_tell(struct shepherd *s)

@@ -112,18 +112,18 @@ void temporary_release(struct temporary_return *t)
 	t->state = TEMPORARY_OWN;
 }
 
-static void require_kept(struct shepherd *s, int r)
+static int require_kept(struct shepherd *s, int r)
 {
 	char text[160];
 
 	if (r >= 0)
-		return;
+		return 0;
 	(void)snprintf(text, sizeof(text),
 		       "one of its temporary files fits neither on its disk at home nor into memory: %s", strerror(-r));
-	deputy_lost_for(s, REASON_INTERNAL, text);
+	return deputy_lost_for(s, REASON_INTERNAL, text);
 }
 
-void temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at)
+int temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at)
 {
 	int r = t->state == TEMPORARY_OWN ? direct_put(fd, content.data, content.len, at) : 0;
 
@@ -131,10 +131,10 @@ void temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struc
 		r = make_spare(fd, t, r);
 	if (r == 0 && t->state == TEMPORARY_SPARE)
 		r = direct_put(t->spare, content.data, content.len, at);
-	require_kept(s, r);
+	return require_kept(s, r);
 }
 
-void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st, uint64_t position)
+int temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st, uint64_t position)
 {
 	struct stat now;
 	/* ftruncate() would free what fallocate() has reserved. */
@@ -142,8 +142,8 @@ void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, co
 	int r = 0;
 
 	if (t->state == TEMPORARY_DEAD && !is_unreadable(fd))
-		deputy_lost_for(s, REASON_INTERNAL,
-				"an I/O error at home has destroyed a part of one of its temporary files");
+		return deputy_lost_for(s, REASON_INTERNAL,
+				       "an I/O error at home has destroyed a part of one of its temporary files");
 	if (t->state == TEMPORARY_OWN &&
 	    ((!fits && ftruncate(fd, st->st_size) < 0) || lseek(fd, (off_t)position, SEEK_SET) < 0))
 		r = make_spare(fd, t, -errno);
@@ -151,22 +151,23 @@ void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, co
 	    (ftruncate(t->spare, st->st_size) < 0 || lseek(t->spare, (off_t)position, SEEK_SET) < 0))
 		r = -errno;
 	(void)futimens(fd, (struct timespec[]){{.tv_nsec = UTIME_OMIT}, st->st_mtim}); /* only its owner may */
-	require_kept(s, r);
+	return require_kept(s, r);
 }
 
-void temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n)
+int temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n)
 {
 	struct spare *p;
 
 	if (t->state != TEMPORARY_SPARE)
-		return;
+		return 0;
 	p = malloc(sizeof(*p));
 	if (!p)
-		deputy_lost_for(s, REASON_INTERNAL, "out of memory");
+		return deputy_lost_for(s, REASON_INTERNAL, "out of memory");
 	*p = (struct spare){.next = s->spares, .fd = t->spare, .numbers_n = n};
 	t->state = TEMPORARY_OWN;
 	memcpy(p->numbers, numbers, n * sizeof(*numbers));
 	s->spares = p;
+	return 0;
 }
 
 /* The result, or -errno. */
@@ -208,18 +209,18 @@ static void drop_spare(struct shepherd *s)
 	(void)close(p->fd);
 }
 
-void temporary_replace(struct deputy *d)
+int temporary_replace(struct deputy *d)
 {
 	bool masked = d->t.masked;
 	int r = 0;
 
 	if (!d->s->spares)
-		return;
+		return 0;
 	if (!masked)
 		r = tracee_mask_all(&d->t);
 	for (; r == 0 && d->s->spares; drop_spare(d->s))
 		r = replace_one(d, d->s->spares);
-	require_kept(d->s, r < 0 || masked ? r : tracee_unmask(&d->t));
+	return require_kept(d->s, r < 0 || masked ? r : tracee_unmask(&d->t));
 }
 
 void temporary_forget(struct shepherd *s)

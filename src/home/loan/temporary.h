@@ -17,12 +17,14 @@ struct temporary_return {
 
 /* DIRECT_CONTENT of all of it, and the empty one that ends it. */
 [[nodiscard]] int temporary_send(struct shepherd *s, uint32_t id, int fd, uint64_t size);
-/* These do not return if a piece of the file is lost (core/fate.h). */
-void temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content, uint64_t at);
-void temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st, uint64_t position);
+/* If a piece of the file is lost, so is the process, and these fail: core/fate.h. */
+[[nodiscard]] int temporary_put(struct shepherd *s, int fd, struct temporary_return *t, struct wire_bytes content,
+				uint64_t at);
+[[nodiscard]] int temporary_finish(struct shepherd *s, int fd, struct temporary_return *t, const struct stat *st,
+				   uint64_t position);
 /* If there is a spare, the process is to have it at these descriptors before it makes another call. */
-void temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n);
-void temporary_replace(struct deputy *d); /* the deputy stands, and does so */
+[[nodiscard]] int temporary_replace_soon(struct shepherd *s, struct temporary_return *t, const int *numbers, size_t n);
+[[nodiscard]] int temporary_replace(struct deputy *d); /* The stopped deputy installs the spares. */
 
 void temporary_release(struct temporary_return *t);
 void temporary_forget(struct shepherd *s); /* in the shepherd of a child */

@@ -5,6 +5,7 @@
  * number.
  */
 #include "dedup.h"
+#include "home/core/fate.h"
 #include "home/transport/link.h"
 #include "home/core/deputy.h"
 
@@ -188,6 +189,8 @@ int dedup_asked(struct shepherd *s, const uint8_t *body, size_t n)
 		out.size = (uint64_t)st.st_size;
 		out.digest = (struct wire_bytes){digest, sizeof(digest)};
 	}
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	return wire_twin_encode(&out, link_out(s->link)); /* goes with the pages that are asked for next */
 }
 

@@ -305,7 +305,7 @@ int deputy_map(struct deputy *d, int64_t *ret_result)
 	if (r == 0)
 		r = tracee_unmask(&d->t);
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(s);
+		return process_ended(s);
 	/* The deputy has other mappings and limits of its own than the process would have at home. */
 	if (r == 0 && ret == -ENOMEM)
 		return call_take_home(d, REASON_CALL_HOME);

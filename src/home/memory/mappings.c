@@ -102,7 +102,7 @@ static void on_turn(void *arg)
 	maps_close(&m->reader);
 	if (r != 0)
 		mappings_forget(s);
-	precopy_make_room(s);
+	(void)precopy_make_room(s);
 }
 
 void mappings_read_soon(struct shepherd *s)

@@ -60,33 +60,37 @@ static int pass_reply(struct shepherd *s, bool wait)
 	struct err e;
 	int r = 1;
 
-	if (wait)
-		shepherd_recv_from(s, from, &h, &body);
-	else
+	if (!wait)
 		r = link_recv(from, &h, &body, &e);
+	else if (shepherd_recv_from(s, from, &h, &body) < 0)
+		return -ECANCELED;
 	if (r > 0 && h.type != WIRE_POSTCOPY_REPLY && s->postcopy->strays++ < STRAYS_MOST)
 		return 1;
 	if (r > 0 && (h.type != WIRE_POSTCOPY_REPLY || !s->postcopy->asked))
 		r = err_set(&e, -EPROTO, "it has sent %s, which nobody asked for", wire_type_name(h.type));
 	if (r < 0)
-		postcopy_lost(s, e.text);
+		return postcopy_lost(s, e.text);
 	if (r == 0)
 		return 0;
 	s->postcopy->asked--;
 	if (wire_pass_on(&h, body, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	(void)!shepherd_send(s);
-	return 1;
+		return deputy_lost(s, "out of memory");
+	r = shepherd_send(s);
+	return r < 0 ? r : 1;
+}
+
+static int pass_arrived(struct shepherd *s)
+{
+	int r = 1;
+
+	while (r > 0 && s->postcopy->from)
+		r = pass_reply(s, false);
+	return MIN(r, 0);
 }
 
 static void on_from(void *arg, int fd, uint32_t events)
 {
-	struct shepherd *s = arg;
-
-	(void)fd;
-	(void)events;
-	while (s->postcopy->from && pass_reply(s, false))
-		;
+	(void)pass_arrived(arg);
 }
 
 int postcopy_watch(struct shepherd *s)
@@ -100,7 +104,7 @@ int postcopy_watch(struct shepherd *s)
 
 /* The present host keeps answering, so nothing else would end the wait. Time in which the shepherd was stalled is left
  * out. */
-static void count_search(struct shepherd *s)
+static int count_search(struct shepherd *s)
 {
 	struct postcopy *p = s->postcopy;
 	uint64_t now = clock_mono_ns();
@@ -108,23 +112,24 @@ static void count_search(struct shepherd *s)
 	p->search.ns += p->search.looked_ns ? MIN(now - p->search.looked_ns, LOOK_MOST_NS) : 0;
 	p->search.looked_ns = now;
 	if (p->search.ns > heartbeat_wait_ns(s))
-		postcopy_lost(s, "it has been silent for longer than the process waits");
+		return postcopy_lost(s, "it has been silent for longer than the process waits");
+	return 0;
 }
 
-bool postcopy_check_link(struct shepherd *s)
+int postcopy_check_link(struct shepherd *s)
 {
 	if (!s->postcopy->from)
-		return false;
+		return 0;
 	(void)link_look(s->postcopy->from);
 	/* This resends what an earlier connection has lost. An error shows when the link is read. */
 	(void)!link_flush(s->postcopy->from, nullptr);
-	on_from(s, -1, 0);
+	if (pass_arrived(s) < 0)
+		return -ECANCELED;
 	if (!s->postcopy->from || !link_searches(s->postcopy->from)) {
 		s->postcopy->search.ns = s->postcopy->search.looked_ns = 0;
-		return false;
+		return 0;
 	}
-	count_search(s);
-	return true;
+	return count_search(s) < 0 ? -ECANCELED : 1;
 }
 
 int postcopy_keep_host(struct shepherd *s, struct link *from)
@@ -136,22 +141,29 @@ int postcopy_keep_host(struct shepherd *s, struct link *from)
 	return postcopy_watch(s);
 }
 
-void postcopy_settle(struct shepherd *s)
+int postcopy_settle(struct shepherd *s)
 {
-	while (s->postcopy->from && s->postcopy->asked)
-		(void)!pass_reply(s, true);
+	while (s->postcopy->from && s->postcopy->asked) {
+		int r = pass_reply(s, true);
+
+		if (r < 0)
+			return r;
+	}
+	return 0;
 }
 
-static void ask_host(struct shepherd *s, const struct wire_postcopy_request *m)
+static int ask_host(struct shepherd *s, const struct wire_postcopy_request *m)
 {
 	struct link *from = s->postcopy->from;
 
 	if (wire_postcopy_request_encode(m, link_out(from)) < 0)
-		deputy_lost(s, "out of memory");
-	shepherd_send_to(s, from);
+		return deputy_lost(s, "out of memory");
+	if (shepherd_send_to(s, from) < 0)
+		return -ECANCELED;
 	s->postcopy->asked++;
 	if (shepherd_moves(s)) /* The event loop does not run during a move. */
-		postcopy_settle(s);
+		return postcopy_settle(s);
+	return 0;
 }
 
 /* ---- to the deputy ----------------------------------------------------------------------------------------------- */
@@ -180,8 +192,11 @@ static int fetch_some(struct shepherd *s, uint64_t *at, struct err *e)
 
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	(void)!shepherd_send(s);
-	shepherd_recv_from(s, s->link, &h, &body); /* That host has the only complete copy. */
+	r = shepherd_send(s);
+	if (r == 0) /* That host has the only complete copy. */
+		r = shepherd_recv_from(s, s->link, &h, &body);
+	if (r < 0)
+		return r;
 	if (h.type != WIRE_POSTCOPY_REPLY || wire_postcopy_reply_decode(&m, body, h.length) < 0 || m.end <= *at)
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "the host sends what it must not");
 	*at = m.end;
@@ -233,10 +248,8 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 	int r = wire_postcopy_request_decode(&m, body, n);
 	size_t before;
 
-	if (r == 0 && s->postcopy->from) {
-		ask_host(s, &m);
-		return 0;
-	}
+	if (r == 0 && s->postcopy->from)
+		return ask_host(s, &m);
 	if (r == 0 && !s->postcopy->kept && spill_is_on(s))
 		return spill_give(s, &m);
 	if (r < 0 || !s->postcopy->kept || exec_under_way(s))
@@ -246,7 +259,7 @@ int postcopy_give(struct shepherd *s, const uint8_t *body, size_t n)
 	before = link_out(s->link)->len;
 	r = capture_give(&c, &m, s->page_buffer, sizeof(s->page_buffer), s->link);
 	if (r == -EFAULT)
-		deputy_lost_for(s, REASON_INTERNAL, "a page of its memory cannot be read at home");
+		return deputy_lost_for(s, REASON_INTERNAL, "a page of its memory cannot be read at home");
 	if (r == 0 && speed_note(&s->postcopy->speed, link_out(s->link)->len - before, clock_mono_ns()))
 		shepherd_say_speed(s, s->postcopy->speed.told_mib);
 	return r < 0 ? r : shepherd_send(s);
@@ -301,7 +314,7 @@ static void on_pause_end(void *arg)
 
 	s->postcopy->dropped.pause = nullptr;
 	if (postcopy_drop(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		(void)deputy_lost(s, "the deputy cannot be resumed");
 }
 
 /* The kernel needs 100 ms to drop a GiB. A deputy that is rarely free drops more at a time. */
@@ -339,6 +352,6 @@ int postcopy_drop(struct shepherd *s)
 	if (r >= 0)
 		r = deputy_give_back(d);
 	if (r == 0 && !p->drop)
-		precopy_make_room(s);
+		r = precopy_make_room(s);
 	return r;
 }

@@ -18,10 +18,12 @@ void postcopy_forget(struct shepherd *s);
 [[nodiscard]] int postcopy_keep_host(struct shepherd *s, struct link *from);
 /* Watches the new connection of that link, if there is such a link. */
 [[nodiscard]] int postcopy_watch(struct shepherd *s);
-bool postcopy_check_link(struct shepherd *s); /* Returns true while that link searches for a new connection. */
+/* Returns 1 while that link searches for a new connection. */
+[[nodiscard]] int postcopy_check_link(struct shepherd *s);
 /* Prepares a return. Returns true if most of the memory is at home already, in precopy.room. */
 bool postcopy_hold(struct shepherd *s);
-void postcopy_settle(struct shepherd *s); /* Waits for the earlier host's outstanding answers, before a move. */
+/* Waits for the earlier host's outstanding answers, before a move. */
+[[nodiscard]] int postcopy_settle(struct shepherd *s);
 /* Drops the deputy's memory as soon as a thread is free for that. It does so in parts, with calls in between. */
 [[nodiscard]] int postcopy_drop(struct shepherd *s);
 

@@ -40,36 +40,35 @@
 #define TRIES 20 /* Several calls may use that memory in turn. */
 #define UNDER_WAY 2 /* At least this many requests are in flight, so that the host always has one. */
 
-static void request_pages(struct shepherd *s)
+static int request_pages(struct shepherd *s)
 {
 	for (; s->precopy->asked < UNDER_WAY + s->precopy->depth.bytes / CAPTURE_BATCH; s->precopy->asked++) {
 		if (wire_precopy_next_encode(&(struct wire_precopy_next){0}, link_out(s->link)) < 0)
-			deputy_lost(s, "out of memory");
+			return deputy_lost(s, "out of memory");
 	}
-	(void)!shepherd_send(s);
+	return shepherd_send(s);
 }
 
-bool precopy_start(struct shepherd *s)
+int precopy_start(struct shepherd *s)
 {
 	if (s->precopy->state == PRECOPY_READY || spill_is_on(s))
-		return false;
+		return 0;
 	if (s->precopy->state != PRECOPY_NONE)
-		return true;
+		return 1;
 	/* The host's figure may date from before it had all the memory. */
 	if (s->rss < CAPTURE_BIG_BYTES && s->facts.dirty_bytes < CAPTURE_BIG_BYTES)
-		return false;
+		return 0;
 	if (postcopy_under_way(s) && !postcopy_hold(s))
-		return false;
+		return 0;
 	if (wire_precopy_encode(&(struct wire_precopy){0}, link_out(s->link)) < 0)
-		return false;
+		return 0;
 	s->precopy->state = PRECOPY_ASKED;
 	absent_end();
 	maps_release(&s->precopy->files); /* The host makes a new list. */
 	if (!mappings_are_known(s))
 		mappings_read_soon(s);
 	prompt_hurry(&s->relaxed, true);
-	(void)!shepherd_send(s);
-	return true;
+	return shepherd_send(s) < 0 ? -ECANCELED : 1;
 }
 
 /* Finds the first piece of [at, end) that a call uses at the guest's own address. Returns that call's deputy, or
@@ -197,7 +196,7 @@ static int make_room(struct shepherd *s, const struct wire_precopy_vmas *m, stru
 	if (back == 0)
 		back = deputy_give_back(d);
 	if (back < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
 	if (replaced)
 		undo_check_mappings(s);
 	if (replaced && r == 0)
@@ -236,43 +235,46 @@ static void on_late(void *arg)
 	end_wait(s, PRECOPY_READY);
 }
 
-void precopy_make_room(struct shepherd *s)
+int precopy_make_room(struct shepherd *s)
 {
 	struct wire_precopy_vmas m;
 	struct err e = {0};
 	int r;
 
 	if (s->precopy->state != PRECOPY_WAITS || shepherd_moves(s) || s->precopy->tries >= TRIES)
-		return;
+		return 0;
 	/* Old memory must not be dropped after pages have come. */
 	if (mappings_are_coming(s) || s->postcopy->drop)
-		return;
+		return 0;
 	r = wire_precopy_vmas_decode(&m, buf_head(&s->precopy->vmas), s->precopy->vmas.len);
 	if (r == 0)
 		r = make_room(s, &m, &e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == -EBUSY) {
 		s->precopy->tries++;
-		return;
+		return 0;
 	}
 	if (r < 0) { /* on_late() continues without pre-copy. */
 		log_info("process %d: no room for its memory at home: %s", s->pid, e.code ? e.text : strerror(-r));
 		s->precopy->tries = TRIES;
-		return;
+		return 0;
 	}
 	end_wait(s, PRECOPY_COMES);
 	s->precopy->kept = true;
-	request_pages(s);
+	return request_pages(s);
 }
 
 /* The deputy has the mappings, and most of their pages. That fails if the guest has moved the memory. The order then
  * waits until all pages have reached the host, which has been told nothing else. */
-static void come_to_own(struct shepherd *s, bool can)
+static int come_to_own(struct shepherd *s, bool can)
 {
 	s->precopy->state = can ? PRECOPY_COMES : PRECOPY_NONE;
 	s->precopy->kept = can;
 	s->postcopy->changed |= !can;
 	if (can && !shepherd_moves(s))
-		request_pages(s);
+		return request_pages(s);
+	return 0;
 }
 
 int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
@@ -283,18 +285,15 @@ int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r < 0 || s->precopy->state != PRECOPY_ASKED)
 		return -EPROTO;
 	s->precopy->state = PRECOPY_READY; /* This state remains if no pages are to come. */
-	if (s->postcopy->kept) {
-		come_to_own(s, m.vmas.count > 0);
-		return 0;
-	}
+	if (s->postcopy->kept)
+		return come_to_own(s, m.vmas.count > 0);
 	if (!m.vmas.count || shepherd_moves(s))
 		return 0;
 	s->precopy->late = loop_add_timer(s->loop, clock_mono_ns() + ROOM_NS, on_late, s);
 	if (!s->precopy->late || buf_append(&s->precopy->vmas, body, n) < 0)
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
 	s->precopy->state = PRECOPY_WAITS;
-	precopy_make_room(s);
-	return 0;
+	return precopy_make_room(s);
 }
 
 /* Writes pages, but skips the buffers of running calls. The host sends those pages again when the call returns. */
@@ -344,7 +343,7 @@ int precopy_part(struct shepherd *s, const uint8_t *body, size_t n)
 	if (m.done || !s->precopy->kept)
 		s->precopy->state = PRECOPY_READY;
 	if (s->precopy->state == PRECOPY_COMES && !shepherd_moves(s))
-		request_pages(s);
+		return request_pages(s);
 	return 0;
 }
 

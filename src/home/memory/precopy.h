@@ -5,14 +5,15 @@
 
 #include "home/core/shepherd.h"
 
-/* Starts a return that nothing in the process waits for. Returns true if the process runs until its memory has
+/* Starts a return that nothing in the process waits for. Returns 1 if the process runs until its memory has
  * arrived. */
-bool precopy_start(struct shepherd *s);
+[[nodiscard]] int precopy_start(struct shepherd *s);
 /* Ends the pre-copy of a process that stays away. The deputy's memory is to be dropped. */
 void precopy_forget(struct shepherd *s);
 /* Records a file that a call of the guest has mapped. */
 [[nodiscard]] int precopy_mapped(struct shepherd *s, const struct image_vma *v);
-void precopy_make_room(struct shepherd *s); /* Maps memory for the pages, if that has waited for a free deputy. */
+/* Maps memory for the pages, if that has waited for a free deputy. */
+[[nodiscard]] int precopy_make_room(struct shepherd *s);
 [[nodiscard]] int precopy_vmas(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_VMAS. */
 [[nodiscard]] int precopy_pages(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_PAGES. */
 [[nodiscard]] int precopy_part(struct shepherd *s, const uint8_t *body, size_t n); /* Handles PRECOPY_PART. */

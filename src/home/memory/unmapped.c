@@ -120,7 +120,7 @@ static void on_pause_end(void *arg)
 
 	s->unmapped->pause = nullptr;
 	if (unmapped_drop_soon(s) < 0)
-		deputy_lost(s, "the deputy cannot unmap a file");
+		(void)deputy_lost(s, "the deputy cannot unmap a file");
 }
 
 int unmapped_drop(struct deputy *d)
@@ -145,7 +145,7 @@ int unmapped_drop(struct deputy *d)
 			r = maps_remove(&s->maps, v.start, v.end);
 	}
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(s);
+		return process_ended(s);
 	if (r < 0)
 		return r;
 	if (more)
@@ -243,6 +243,8 @@ int unmapped_ask_for_call(struct deputy *d)
 	r = deputy_stop(d);
 	if (r == 0)
 		r = ask_host(s);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	d->call.question = s->unmapped->question;
 	d->call.phase = CALL_ASKS_MAPS;
 	d->state = DEPUTY_HELD;
@@ -257,16 +259,19 @@ static void on_writer_late(void *arg)
 	end_writers_wait(s);
 }
 
-void unmapped_ask_for_lease(struct shepherd *s)
+int unmapped_ask_for_lease(struct shepherd *s)
 {
 	struct unmapped *u = s->unmapped;
 
 	if (!leases_any_broken(s))
-		return;
+		return 0;
 	if (may_drop(s) && !u->writer)
 		u->writer = loop_add_timer(s->loop, clock_mono_ns() + WRITER_NS, on_writer_late, s);
 	if (may_drop(s) && u->writer && ask_host(s) == 0)
 		u->writers_question = u->question;
+	else if (fate_is_pending(s))
+		return -ECANCELED;
 	else
 		end_writers_wait(s);
+	return 0;
 }

@@ -13,8 +13,8 @@ void unmapped_forget(struct shepherd *s); /* the deputy is about to map a file, 
 /* Its call is for home if the guest still maps the file. It waits for the host to say so, and begins anew; the second
  * time it is taken home. */
 [[nodiscard]] int unmapped_ask_for_call(struct deputy *d);
-void unmapped_ask_for_lease(
-    struct shepherd *s); /* SIGIO: the process comes home if it maps what somebody would write */
+/* Handles SIGIO. The process comes home if it still maps a file that another process wants to write. */
+[[nodiscard]] int unmapped_ask_for_lease(struct shepherd *s);
 bool unmapped_needs_stop(const struct shepherd *s); /* there is work for unmapped_drop() */
 [[nodiscard]] int unmapped_drop(struct deputy *d); /* the deputy stands, and unmaps them too */
 [[nodiscard]] int unmapped_drop_soon(struct shepherd *s); /* the same, by any deputy that is not in a call */

@@ -51,53 +51,53 @@ bool room_yields_to_writer(const struct shepherd *s)
 	return s->request->room.yields_to_writer && !shepherd_on_disk(s) && may_freeze_now(s) && !freezer_holds(s->pid);
 }
 
-static void postpone_request(struct shepherd *s)
+static int postpone_request(struct shepherd *s)
 {
 	retry_after_thaw(s);
 	if (threads_signal_held(s) && deputy_obeys_end(s))
-		deputy_lost(s, "it was ended while it waited for room at home");
+		return deputy_lost(s, "it was ended while it waited for room at home");
 	if (!threads_signal_held(s) && deputy_idle_all(s) < 0)
-		deputy_lost(s, "a deputy cannot be resumed");
+		return deputy_lost(s, "a deputy cannot be resumed");
+	return 0;
 }
 
-static void await_grant(struct shepherd *s)
+static int await_grant(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 
-	postpone_request(s);
+	if (postpone_request(s) < 0)
+		return -ECANCELED;
 	r->needed |= r->state == ROOM_CALM;
 	if (r->state == ROOM_CALM)
-		room_ask(s);
+		return room_ask(s);
+	return 0;
 }
 
-static void cancel_request(struct shepherd *s)
+static int cancel_request(struct shepherd *s)
 {
 	retry_cancel_request(s);
 	if (deputy_idle_all(s) < 0) /* The request may have kept the deputies stopped. */
-		deputy_lost(s, "a deputy cannot be resumed");
+		return deputy_lost(s, "a deputy cannot be resumed");
+	return 0;
 }
 
-bool room_admits_request(struct shepherd *s)
+int room_admits_request(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 	unsigned reason = s->request->reason;
 	bool admits = r->may_thaw || !shepherd_on_disk(s);
 
 	/* A guest that the disk does not take comes home regardless, unless that may still change. */
-	if (r->yields_to_writer && !room_yields_to_writer(s) && r->postponed++ < POSTPONED_MOST && waits_for_grant(s)) {
-		postpone_request(s);
-		return false;
-	}
-	if (waits_for_grant(s) && !r->yields_to_writer) {
-		(s->request->optional && r->none ? cancel_request : await_grant)(s);
-		return false;
-	}
+	if (r->yields_to_writer && !room_yields_to_writer(s) && r->postponed++ < POSTPONED_MOST && waits_for_grant(s))
+		return postpone_request(s);
+	if (waits_for_grant(s) && !r->yields_to_writer)
+		return s->request->optional && r->none ? cancel_request(s) : await_grant(s);
 	r->may_thaw = r->may_return = r->yields_to_writer = false;
 	if (admits)
-		return true;
-	cancel_request(s);
-	room_evicted(s, reason);
-	return false;
+		return 1;
+	if (cancel_request(s) < 0)
+		return -ECANCELED;
+	return room_evicted(s, reason);
 }
 
 /* A keeper on disk would hold up the process whose pages it has. */
@@ -111,23 +111,23 @@ bool room_wants_disk(const struct shepherd *s)
 	return belongs_on_disk(s) && may_freeze_now(s) && !freezer_holds(s->pid);
 }
 
-void room_stay(struct shepherd *s)
+int room_stay(struct shepherd *s)
 {
 	struct room *r = &s->request->room;
 	unsigned reason = r->evicted;
 	struct err e = {0};
 
 	r->stays = false;
-	if (freezer_holds(s->pid)) { /* A frozen deputy cannot be stopped. */
-		room_await(s, THAW_POLL_NS);
-		return;
-	}
-	if (belongs_on_disk(s) && !may_freeze_now(s) && r->postponed++ < POSTPONED_MOST) {
-		room_await(s, THAW_POLL_NS);
-		return;
-	}
+	if (freezer_holds(s->pid)) /* A frozen deputy cannot be stopped. */
+		return room_await(s, THAW_POLL_NS);
+	if (belongs_on_disk(s) && !may_freeze_now(s) && r->postponed++ < POSTPONED_MOST)
+		return room_await(s, THAW_POLL_NS);
 	log_info("process %d remains on %s although %s: home has granted no room", s->pid, s->host,
 		 reason_sentence(reason));
-	if (shepherd_let_stay(s, &e) < 0)
-		log_warn("process %d was not let go in order: %s", s->pid, e.text);
+	if (shepherd_let_stay(s, &e) == 0)
+		return 0;
+	if (fate_is_pending(s))
+		return -ECANCELED;
+	log_warn("process %d was not let go in order: %s", s->pid, e.text);
+	return 0;
 }

@@ -7,11 +7,11 @@
 
 /* Returns true at STEP_HOME if the guest is to wait on disk instead. */
 bool room_yields_to_writer(const struct shepherd *s);
-/* Every request to come home passes here. For a process on disk without a grant, this cancels the request, asks godwitd
- * and returns false. It postpones the request of a guest that may not fit in the same way. */
-bool room_admits_request(struct shepherd *s);
+/* Every request to come home passes here. Returns 1 to admit it. For a process on disk without a grant, this cancels
+ * the request, asks godwitd and returns 0. It postpones the request of a guest that may not fit in the same way. */
+[[nodiscard]] int room_admits_request(struct shepherd *s);
 /* Returns true at STEP_STAY if godwitd has not answered for an evicted guest. */
 bool room_wants_disk(const struct shepherd *s);
-void room_stay(struct shepherd *s); /* Lets an evicted guest continue on its host, at STEP_STAY. */
+[[nodiscard]] int room_stay(struct shepherd *s); /* Lets an evicted guest continue on its host, at STEP_STAY. */
 
 #endif

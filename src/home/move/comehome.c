@@ -97,10 +97,12 @@ static int receive_image(struct shepherd *s, struct builder *b, struct buf *late
 		if (r < 0)
 			return r;
 		looked = b->laid_out ? 0 : count_stops(s);
-		shepherd_recv_from(s, s->link, &h, &body); /* the only whole copy is there */
+		r = shepherd_recv_from(s, s->link, &h, &body); /* the only whole copy is there */
+		if (r < 0)
+			return r;
 		r = shepherd_frame(s, &h, body);
 		if (r < 0) /* it may have brought what the guest has written */
-			shepherd_refuse(s, &h, r);
+			return shepherd_refuse(s, &h, r);
 		if (r > 0)
 			continue;
 		if (h.type == WIRE_IMAGE_SPILLED ||
@@ -135,19 +137,22 @@ static int rebuild_memory(struct shepherd *s, struct builder *b, struct err *e)
 	return r;
 }
 
-void shepherd_drain_image(struct shepherd *s)
+int shepherd_drain_image(struct shepherd *s)
 {
 	struct wire_header h;
 	const uint8_t *body;
 	int r;
 
 	do {
-		shepherd_recv_from(s, s->link, &h, &body);
+		r = shepherd_recv_from(s, s->link, &h, &body);
+		if (r < 0)
+			return r;
 		/* A call or a page that the guest waits for comes before its image. */
 		r = shepherd_frame(s, &h, body);
 		if (r < 0)
-			shepherd_refuse(s, &h, r);
+			return shepherd_refuse(s, &h, r);
 	} while (h.type != WIRE_IMAGE_END);
+	return 0;
 }
 
 /* What has no handler that could begin at once. */
@@ -270,6 +275,8 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 	b->room = s->precopy->kept || s->postcopy->held ? &s->precopy->room : nullptr;
 	if (r == 0)
 		r = rebuild_memory(s, b, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == 0)
 		r = builder_finish(b, e);
 	if (r == 0 && b->threads.n != s->threads_n)
@@ -285,17 +292,17 @@ static int make_whole(struct shepherd *s, struct builder *b, struct err *e)
 }
 
 /* The guest goes on where it was, and the deputy becomes one again. Both stand still if a signal is held. */
-static void stay_away(struct shepherd *s, struct builder *b, const struct err *e)
+static int stay_away(struct shepherd *s, struct builder *b, const struct err *e)
 {
 	struct err again = {0};
 
 	if ((b->ruined && b->holds) || deputy_ends(s)) /* its parent is not to wait for the rest of the image */
-		deputy_lost(s, e->text);
+		return deputy_lost(s, e->text);
 	log_warn("process %d stays on %s: %s", s->pid, s->host, e->text);
 	shepherd_say_moved(s, e, 0);
 	(void)!builder_drop_stub(b);
-	if (!b->complete)
-		shepherd_drain_image(s);
+	if (!b->complete && shepherd_drain_image(s) < 0)
+		return -ECANCELED;
 	/* What was rebuilt so far has the image's mappings: drop their memory again. */
 	for (size_t i = 0; i < s->threads_n; i++) {
 		const struct image_thread *image = image_threads_find(&b->threads, s->threads[i]->t.pid);
@@ -304,13 +311,15 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 			s->threads[i]->image->rseq = image->rseq;
 	}
 	if (maps_read(&s->maps, s->pid, true, &again) < 0)
-		deputy_lost(s, again.text);
-	shepherd_thaw_guest(s);
+		return deputy_lost(s, again.text);
+	if (shepherd_thaw_guest(s) < 0)
+		return -ECANCELED;
 	s->state = SHEPHERD_RUNS;
-	retry_later(s, e);
+	if (retry_later(s, e) < 0)
+		return -ECANCELED;
 	/* Only now: a deputy that becomes idle may have a signal, which the guest can have until the next try. */
 	if (deputy_make(s, &again) < 0)
-		deputy_lost(s, again.text);
+		return deputy_lost(s, again.text);
 	if (b->complete) /* its threads have got what only the image has */
 		undo_note_effect(s, EFFECT_UNMAP, nullptr);
 	precopy_forget(s);
@@ -318,7 +327,7 @@ static void stay_away(struct shepherd *s, struct builder *b, const struct err *e
 	s->postcopy->changed |= s->postcopy->held;
 	s->postcopy->held = false;
 	s->heard_ns = clock_mono_ns();
-	builder_release(b);
+	return 0;
 }
 
 /* Those that are about to call clone(), or the others. */
@@ -363,7 +372,7 @@ void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, 
 		     reason_sentence(reason), by_call ? ": " : "", by_call ? sysc_name(s->request->nr) : "");
 }
 
-void shepherd_come_home(struct shepherd *s, unsigned reason)
+int shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	struct err e = {0};
 
@@ -371,14 +380,15 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 		if (s->precopy->state != PRECOPY_READY) /* else its memory has come, and the order waits */
 			shepherd_say_moved(s, &e, 0);
 		retry_after_thaw(s);
-		return;
+		return 0;
 	}
 	if (spill_refuse_home(s, &e) < 0) {
 		shepherd_say_moved(s, &e, 0);
-		retry_later(s, &e);
+		if (retry_later(s, &e) < 0)
+			return -ECANCELED;
 		if (s->head.stopped && deputy_idle_all(s) < 0) /* shepherd_thaw_guest() may have left it standing */
-			deputy_lost(s, "a deputy cannot be resumed");
-		return;
+			return deputy_lost(s, "a deputy cannot be resumed");
+		return 0;
 	}
 	s->postcopy->held = postcopy_hold(s);
 	if (!mappings_are_known(s)) /* better now than in the freeze */
@@ -388,50 +398,58 @@ void shepherd_come_home(struct shepherd *s, unsigned reason)
 				  : s->precopy->kept ? FREEZE_PRECOPIED
 						     : FREEZE_WHOLE,
 				  &e) < 0) {
+		if (fate_is_pending(s))
+			return -ECANCELED;
 		log_warn("process %d stays on %s: %s", s->pid, s->host, e.text);
 		if (s->postcopy->held)
 			precopy_forget(s);
 		s->postcopy->held = false;
 		shepherd_say_moved(s, &e, 0);
-		retry_later(s, &e);
-		return;
+		return retry_later(s, &e);
 	}
-	shepherd_take_home(s, reason);
+	return shepherd_take_home(s, reason);
 }
 
-void shepherd_take_home(struct shepherd *s, unsigned reason)
+static void free_builder(struct builder **b)
 {
-	struct builder *b = calloc(1, sizeof(*b));
+	if (*b)
+		builder_release(*b);
+	free(*b);
+}
+
+int shepherd_take_home(struct shepherd *s, unsigned reason)
+{
+	_cleanup_(free_builder) struct builder *b = calloc(1, sizeof(*b));
 	struct err e = {0};
 	uint64_t freeze_ns;
 	int r;
 
 	if (!b)
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
 	for (size_t i = 0; i < s->threads_n; i++)
 		prompt_raise(s->threads[i]->t.pid, &s->threads[i]->prompt);
 	r = make_whole(s, b, &e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r < 0) {
 		for (size_t i = 0; i < s->threads_n; i++)
 			prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
-		stay_away(s, b, &e);
-		free(b);
-		return;
+		return stay_away(s, b, &e);
 	}
 	undo_end(s);
 	procfs_come_home(s);
 	if (loans_prepare_deputy(s->threads[0]) < 0)
-		deputy_lost(s, "the process cannot close a file");
+		return deputy_lost(s, "the process cannot close a file");
 	if (maxrss_count(s->threads[0]) < 0)
-		deputy_lost(s, "the process makes no call");
+		return deputy_lost(s, "the process makes no call");
 	shepherd_kill_guest(s->link);
 	if (fault_point(FAULT_SHEP_KILL_SENT) < 0)
-		deputy_lost(s, "fault point shep-kill-sent");
+		return deputy_lost(s, "fault point shep-kill-sent");
 	reserves_forget(s);
 	leases_drop(s); /* it may have come to open such a file, and may not wait */
 	r = let_go(s, b);
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(s, "the process cannot be let go at home");
+		return deputy_lost(s, "the process cannot be let go at home");
 	freeze_ns = clock_mono_ns() - s->frozen_ns;
 	s->move_bytes = b->bytes + s->precopy->bytes;
 	if (s->precopy->kept)

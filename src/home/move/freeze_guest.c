@@ -46,7 +46,7 @@ static int stop_deputy(struct deputy *d, struct err *e)
 	if (r == 0 && sysc_did_nothing(d->call.m.nr, ret) && !d->signal && !d->call.cut)
 		ret = -ERESTARTNOHAND_;
 	if (r == 0 && call_finish(d, ret) < 0)
-		deputy_lost(d->s, "the result cannot be sent");
+		return deputy_lost(d->s, "the result cannot be sent");
 	return r;
 }
 
@@ -61,23 +61,25 @@ static bool any_busy(const struct shepherd *s)
 }
 
 /* No step of the move is to meet a deputy that lacks the guest's mask or actions. */
-static void await_signals(struct shepherd *s)
+static int await_signals(struct shepherd *s)
 {
 	while (signal_loan_is_out(s)) {
 		struct wire_header h;
 		const uint8_t *body;
-		int r;
+		int r = shepherd_recv_from(s, s->link, &h, &body);
 
-		shepherd_recv_from(s, s->link, &h, &body);
+		if (r < 0)
+			return r;
 		r = shepherd_frame(s, &h, body);
 		if (r <= 0)
-			shepherd_refuse(s, &h, r ? r : -EPROTO);
+			return shepherd_refuse(s, &h, r ? r : -EPROTO);
 	}
+	return 0;
 }
 
 /* A call that was answered in the freeze may have let a signal in, whose handler must begin before the call returns. So
  * the guest stands as after a SIGCONT, until each deputy has taken what waits and holds nothing: signal/jobctl.c. */
-void shepherd_thaw_guest(struct shepherd *s)
+int shepherd_thaw_guest(struct shepherd *s)
 {
 	int r = 0;
 
@@ -85,9 +87,11 @@ void shepherd_thaw_guest(struct shepherd *s)
 		jobctl_begin(s, true);
 		r = jobctl_tell_again(s);
 	}
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == -ENOMEM || wire_resume_encode(&(struct wire_resume){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	(void)!shepherd_send(s);
+		return deputy_lost(s, "out of memory");
+	return shepherd_send(s);
 }
 
 int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e)
@@ -99,20 +103,28 @@ int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *
 	room_guest_freezes(s);
 	loans_freeze(s);
 	prompt_hurry(&s->relaxed, true);
-	postcopy_settle(s);
+	r = postcopy_settle(s);
+	if (r < 0)
+		return r;
 	s->frozen_ns = clock_mono_ns();
 	r = wire_freeze_encode(&(struct wire_freeze){.how = (uint8_t)how}, link_out(s->link));
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	(void)!shepherd_send(s);
+	r = shepherd_send(s);
+	if (r < 0)
+		return r;
 	if (fault_point(FAULT_SHEP_FREEZE_SENT) < 0)
-		deputy_lost(s, "fault point shep-freeze-sent");
-	await_signals(s);
+		return deputy_lost(s, "fault point shep-freeze-sent");
+	r = await_signals(s);
+	if (r < 0)
+		return r;
 	if (fault_point(FAULT_SHEP_SETTLE) < 0)
 		r = err_reason(e, REASON_FAULT, -EIO, "fault point shep-settle");
 	/* Calls that are still on their way are answered by call_refuse(). */
 	for (size_t i = 0; r == 0 && i < s->threads_n; i++)
 		r = stop_deputy(s->threads[i], e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (shepherd_on_disk(s))
 		link_replay(s->link);
 	if (r == 0 && shepherd_on_disk(s))
@@ -122,11 +134,12 @@ int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *
 	if (e && !e->code)
 		(void)err_set(e, r, "the deputy does not stop: %s", strerror(-r));
 	/* The guest's thread goes on waiting for its call, as if nothing had been asked. */
-	if (!any_busy(s))
-		shepherd_drain_image(s);
+	if (!any_busy(s) && shepherd_drain_image(s) < 0)
+		return -ECANCELED;
 	s->state = SHEPHERD_RUNS;
-	shepherd_thaw_guest(s);
+	if (shepherd_thaw_guest(s) < 0)
+		return -ECANCELED;
 	if (deputy_idle_all(s) < 0)
-		deputy_lost(s, "a deputy cannot be resumed");
+		return deputy_lost(s, "a deputy cannot be resumed");
 	return r;
 }

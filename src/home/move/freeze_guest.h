@@ -7,6 +7,7 @@
 
 /* Sends FREEZE, and does all that comes before the image: settles the call, serves what is still on its way. */
 [[nodiscard]] int shepherd_freeze_guest(struct shepherd *s, enum freeze_kind how, struct err *e);
-void shepherd_thaw_guest(struct shepherd *s); /* RESUME; the deputies must become idle afterwards */
+/* Sends RESUME. The caller must then let the deputies become idle. */
+[[nodiscard]] int shepherd_thaw_guest(struct shepherd *s);
 
 #endif

@@ -290,16 +290,17 @@ static int send_frozen(struct shepherd *s, struct link *link, struct err *e)
 }
 
 /* Its image is elsewhere, and `link` leads there. */
-static void become_deputy(struct shepherd *s, struct link *link, struct err *e)
+static int become_deputy(struct shepherd *s, struct link *link, struct err *e)
 {
 	s->link = link;
 	for (size_t i = 0; i < s->threads_n; i++)
 		restart_leave(s->threads[i]);
 	heartbeat_wait_for_thaws(s);
 	if (deputy_make(s, e) < 0)
-		deputy_lost(s, e->text);
+		return deputy_lost(s, e->text);
 	for (size_t i = 0; i < s->threads_n; i++)
 		prompt_restore(s->threads[i]->t.pid, &s->threads[i]->prompt);
+	return 0;
 }
 
 void shepherd_note_host(struct shepherd *s, const struct wire_helper_move *order)
@@ -398,11 +399,12 @@ static int leave_inspected(struct shepherd *s, const struct wire_helper_move *or
 		return r;
 	}
 	shepherd_note_host(s, order);
-	become_deputy(s, take_ptr(link), e);
+	r = become_deputy(s, take_ptr(link), e);
+	if (r < 0)
+		return r;
 	if (s->postcopy->kept) /* to read them anew would keep its pages from the guest; postcopy_done() ends that */
 		mappings_assume(s, &s->maps);
-	shepherd_watch_link(s);
-	return 0;
+	return shepherd_watch_link(s);
 }
 
 int shepherd_may_leave(struct shepherd *s, bool dry_run, struct err *e)
@@ -435,8 +437,7 @@ int shepherd_leave_for_file(struct shepherd *s, struct link **file, struct err *
 	(void)strcpy(s->host, HOST_DISK);
 	s->rss = s->facts.dirty_bytes;
 	s->freeze_ns = clock_mono_ns() - s->frozen_ns;
-	become_deputy(s, take_ptr(*file), e);
-	return 0;
+	return become_deputy(s, take_ptr(*file), e);
 }
 
 int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order, struct err *e)
@@ -453,7 +454,7 @@ int shepherd_leave_home(struct shepherd *s, const struct wire_helper_move *order
 		return shared_objects_take_all(s, e); /* unlike a lease, that holds up nobody */
 	r = leave_inspected(s, order, e);
 	dedup_unannounce(s);
-	if (r == 0 || !ending_thread(s->pid))
+	if (r == 0 || fate_is_pending(s) || !ending_thread(s->pid))
 		return r;
 	/* Then any step fails, each in its own words. */
 	log_info("process %d or its main thread has ended in a move: %s", s->pid, e->text);

@@ -52,16 +52,19 @@ static int pass_on(struct link *to, const struct wire_header *h, const uint8_t *
 	return r == -EAGAIN ? 0 : r;
 }
 
-void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
+int shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body)
 {
 	int r;
 
 	do {
-		shepherd_recv_from(s, s->link, h, body);
+		r = shepherd_recv_from(s, s->link, h, body);
+		if (r < 0)
+			return r;
 		r = shepherd_frame(s, h, *body);
 	} while (r > 0);
 	if (r < 0)
-		shepherd_refuse(s, h, r);
+		return shepherd_refuse(s, h, r);
+	return 0;
 }
 
 /* Reads the image to its end even when the second link fails: the first must stay usable. */
@@ -73,7 +76,8 @@ static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, stru
 	int result = 0;
 
 	do {
-		shepherd_next_part(s, &h, &body);
+		if (shepherd_next_part(s, &h, &body) < 0)
+			return -ECANCELED;
 		s->move_bytes += h.length;
 		*ret_left |= h.type == WIRE_IMAGE_LATER;
 		/* Only home has the true vdso. */
@@ -91,21 +95,26 @@ static int relay_image(struct shepherd *s, struct link *to, bool *ret_left, stru
 
 /* Signals have come while the link was made. The present host can still have them; in the move they would bring the
  * process home. Afterwards idle deputies stand, and take no more. */
-static void hand_over_signals(struct shepherd *s)
+static int hand_over_signals(struct shepherd *s)
 {
-	for (s->mail = true; s->mail;)
-		deputy_read_mail(s);
+	for (s->mail = true; s->mail;) {
+		if (deputy_read_mail(s) < 0)
+			return -ECANCELED;
+	}
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
 		if (tracee_stands_before(&d->t) && tracee_poll(&d->t) > 0)
 			s->stopped = d;
-		while (s->stopped)
-			deputy_handle_stop(take_ptr(s->stopped));
+		while (s->stopped) {
+			if (deputy_handle_stop(take_ptr(s->stopped)) < 0)
+				return -ECANCELED;
+		}
 		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): no thread is nullptr */
-		if (d->state == DEPUTY_IDLE)
-			(void)!deputy_stop(d); /* if it fails, so does the move */
+		if (d->state == DEPUTY_IDLE && deputy_stop(d) < 0 && fate_is_pending(s))
+			return -ECANCELED; /* After any other failure, shepherd_freeze_guest() fails, too. */
 	}
+	return 0;
 }
 
 /* On a host it would run on before the signal has come: home is where it can go now. */
@@ -115,8 +124,7 @@ static int take_home_for_signal(struct shepherd *s, struct err *e)
 
 	shepherd_say_moved(s, e, 0);
 	shepherd_want_home(s, REASON_SIGNAL, 0);
-	shepherd_take_home(s, REASON_SIGNAL);
-	return r;
+	return shepherd_take_home(s, REASON_SIGNAL) < 0 ? -ECANCELED : r;
 }
 
 /* A call that does not wait is soon over, and may let a signal in, for which the process would have to come home. */
@@ -140,8 +148,9 @@ bool shepherd_may_stop_guest(const struct shepherd *s)
 
 int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e)
 {
-	hand_over_signals(s);
-	return shepherd_freeze_guest(s, how, e);
+	int r = hand_over_signals(s);
+
+	return r < 0 ? r : shepherd_freeze_guest(s, how, e);
 }
 
 static int stop_for_host(struct shepherd *s, enum freeze_kind how, struct err *e)
@@ -149,7 +158,7 @@ static int stop_for_host(struct shepherd *s, enum freeze_kind how, struct err *e
 	int r = shepherd_stop_guest(s, how, e);
 
 	if (r == 0 && shepherd_on_disk(s)) /* A signal that is held would bring it home without a grant. */
-		shepherd_put_signals_back(s);
+		r = shepherd_put_signals_back(s);
 	return r == 0 && s->lets_signal_in ? take_home_for_signal(s, e) : r;
 }
 
@@ -162,28 +171,29 @@ static void end_move(struct shepherd *s)
 }
 
 /* Held at a signal, or called home meanwhile: then home is next. */
-static void resume_deputies(struct shepherd *s)
+static int resume_deputies(struct shepherd *s)
 {
 	if (!threads_signal_held(s) && !shepherd_home_now(s) && deputy_idle_all(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
+	return 0;
 }
 
-void shepherd_put_signals_back(struct shepherd *s)
+int shepherd_put_signals_back(struct shepherd *s)
 {
 	for (size_t i = 0; i < s->threads_n; i++) {
 		struct deputy *d = s->threads[i];
 
 		if (d->signal && (tracee_mask_all(&d->t) < 0 || signals_put_back(d) < 0))
-			deputy_lost(s, "a signal cannot be kept for later");
+			return deputy_lost(s, "a signal cannot be kept for later");
 	}
 	retry_drop_signal(s);
+	return 0;
 }
 
-void shepherd_resume_guest(struct shepherd *s)
+int shepherd_resume_guest(struct shepherd *s)
 {
 	end_move(s);
-	shepherd_thaw_guest(s);
-	resume_deputies(s);
+	return shepherd_thaw_guest(s) < 0 ? -ECANCELED : resume_deputies(s);
 }
 
 /* The agent takes RESUME only after an image, and FREEZE_POSTCOPY asks for the smallest. */
@@ -191,15 +201,13 @@ int shepherd_let_stay(struct shepherd *s, struct err *e)
 {
 	int r = stop_for_host(s, FREEZE_POSTCOPY, e);
 
-	if (r < 0)
-		return r;
-	shepherd_drain_image(s);
-	shepherd_resume_guest(s);
-	return 0;
+	if (r == 0)
+		r = shepherd_drain_image(s);
+	return r < 0 ? r : shepherd_resume_guest(s);
 }
 
 /* left: the first host has kept memory. */
-static void change_host(struct shepherd *s, struct link *to, bool left)
+static int change_host(struct shepherd *s, struct link *to, bool left)
 {
 	struct link *from = s->link;
 
@@ -214,8 +222,9 @@ static void change_host(struct shepherd *s, struct link *to, bool left)
 		shepherd_kill_guest(from);
 		link_free(from);
 	} else if (postcopy_keep_host(s, from) < 0) {
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
 	}
+	return 0;
 }
 
 int relay_connect(struct shepherd *s, const struct wire_helper_move *order, struct link **ret, struct err *e)
@@ -237,21 +246,22 @@ int relay_move(struct shepherd *s, const struct wire_helper_move *order, struct 
 	r = relay_image(s, to, &left, e);
 	if (r == 0)
 		r = shepherd_start_guest(s, to, e);
-	if (r < 0) {
-		shepherd_resume_guest(s);
-		return r;
-	}
+	if (fate_is_pending(s))
+		return -ECANCELED;
+	if (r < 0)
+		return shepherd_resume_guest(s) < 0 ? -ECANCELED : r;
 	end_move(s);
-	change_host(s, take_ptr(to), left);
+	r = change_host(s, take_ptr(to), left);
+	if (r < 0)
+		return r;
 	shepherd_note_host(s, order);
 	maxrss_moved_on(s);
 	if (jobctl_tell_again(s) < 0)
-		deputy_lost(s, "out of memory");
+		return deputy_lost(s, "out of memory");
 	/* What the first host wished for is done; what the guest itself needs it will ask for again. */
 	if (s->retry->timer && !threads_signal_held(s))
 		retry_cancel_request(s);
 	retry_forget(s);
-	resume_deputies(s);
-	shepherd_watch_link(s);
-	return 0;
+	r = resume_deputies(s);
+	return r < 0 ? r : shepherd_watch_link(s);
 }

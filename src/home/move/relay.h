@@ -14,10 +14,11 @@
 bool shepherd_may_stop_guest(const struct shepherd *s); /* nothing else is under way */
 /* For an image that is not to come home. After an error the guest goes on. */
 [[nodiscard]] int shepherd_stop_guest(struct shepherd *s, enum freeze_kind how, struct err *e);
-void shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body); /* of that image */
+/* Receives the next part of that image, and handles any other message that comes first. */
+[[nodiscard]] int shepherd_next_part(struct shepherd *s, struct wire_header *h, const uint8_t **body);
 /* One that a deputy has met meanwhile would bring the process home. */
-void shepherd_put_signals_back(struct shepherd *s);
-void shepherd_resume_guest(struct shepherd *s); /* behind its end */
+[[nodiscard]] int shepherd_put_signals_back(struct shepherd *s);
+[[nodiscard]] int shepherd_resume_guest(struct shepherd *s); /* Continues the guest after the end of that image. */
 /* The guest has asked for home in vain, and goes on where it is. It does so after an error, too. */
 [[nodiscard]] int shepherd_let_stay(struct shepherd *s, struct err *e);
 

@@ -41,7 +41,7 @@ static void begin_pause(struct shepherd *s, uint64_t ns)
 {
 	s->retry->timer = loop_add_timer(s->loop, clock_mono_ns() + ns, on_pause_end, s);
 	if (!s->retry->timer)
-		deputy_lost(s, "out of memory");
+		(void)deputy_lost(s, "out of memory");
 }
 
 /* A guest whose host or home wants it away can go on as well; one that needs home itself cannot. A host that remains
@@ -67,36 +67,36 @@ void retry_drop_signal(struct shepherd *s)
 		retry_cancel_request(s);
 }
 
-static void give_up(struct shepherd *s, const struct err *why)
+static int give_up(struct shepherd *s, const struct err *why)
 {
 	char text[ERR_TEXT_MAX + 40];
 
 	retry_forget(s);
 	if (!can_stay(s)) {
 		(void)snprintf(text, sizeof(text), "it cannot be taken home: %s", why->text);
-		deputy_lost(s, text);
+		return deputy_lost(s, text);
 	}
 	log_warn("process %d stays on %s, although %s: %s", s->pid, s->host, reason_sentence(s->request->reason),
 		 why->text);
 	retry_cancel_request(s);
+	return 0;
 }
 
-void retry_later(struct shepherd *s, const struct err *why)
+int retry_later(struct shepherd *s, const struct err *why)
 {
 	uint64_t now = clock_mono_ns(), pause = FIRST_NS << (s->retry->failed < 16 ? s->retry->failed : 16);
 
 	loop_remove(s->retry->timer);
 	s->retry->timer = nullptr;
 	if (!s->request->pending)
-		return;
+		return 0;
 	if (!s->retry->since_ns)
 		s->retry->since_ns = now;
 	s->retry->failed++;
-	if (now - s->retry->since_ns > LIMIT_NS || fault_point(FAULT_SHEP_AGAIN) < 0) {
-		give_up(s, why);
-		return;
-	}
+	if (now - s->retry->since_ns > LIMIT_NS || fault_point(FAULT_SHEP_AGAIN) < 0)
+		return give_up(s, why);
 	begin_pause(s, pause < PAUSE_MAX_NS ? pause : PAUSE_MAX_NS);
+	return 0;
 }
 
 void retry_after_thaw(struct shepherd *s)

@@ -443,7 +443,7 @@ int exclusive_shm_written(struct shepherd *s, const uint8_t *body, size_t n)
 			return -EPROTO;
 		if (tracee_write(main_tracee(s), run.addr, m.content.data + at, bytes) < 0 &&
 		    s->state != SHEPHERD_ENDS && file_reaches(s, v, run.addr + bytes))
-			deputy_lost_for(
+			return deputy_lost_for(
 			    s, REASON_NO_DISK,
 			    "home's disk is full or has failed, so its stores to a mapped file cannot be written");
 		at += bytes;

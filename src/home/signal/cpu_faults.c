@@ -51,6 +51,8 @@ static int deliver_fault(struct deputy *d, const siginfo_t *info)
 	d->t.sig = info->si_signo;
 	d->t.info = *info;
 	r = signals_hand_over(d);
+	if (fate_is_pending(d->s))
+		return -ECANCELED;
 	signals_do_not_count(d); /* no flood: a program has faults only as fast as it gets on */
 	return r;
 }
@@ -75,6 +77,8 @@ int cpu_fault_arrives(struct shepherd *s, const uint8_t *body, size_t n)
 	if (shepherd_moves(s) || s->head.stopped || d->t.group_stop || !signals_may_hand_over(d))
 		return 0;
 	r = deputy_stop(d);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	/* One that came before it: the instruction is made again after that handler. */
 	signals_note_fault(d, &info, m.signals != d->signals_given);
 	if (r == 0 && m.signals == d->signals_given && !d->signal)

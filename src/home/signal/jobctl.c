@@ -86,7 +86,7 @@ int jobctl_tell(struct shepherd *s)
 	if (s->head.stopped == stopped || !s->link || (shepherd_moves(s) && !stopped))
 		return 0;
 	if (fault_point(FAULT_SHEP_HALT) < 0)
-		deputy_lost(s, "fault point shep-halt");
+		return deputy_lost(s, "fault point shep-halt");
 	jobctl_begin(s, stopped);
 	s->status_due = true;
 	heartbeat_soon(s);
@@ -106,7 +106,7 @@ static int ask_anew(struct deputy *d)
 		if (r == 0)
 			r = tracee_wait(&d->t, deadline);
 		if (r == 0 && d->t.stop == TRACEE_ENDED)
-			process_ended(d->s);
+			return process_ended(d->s);
 		(void)tracee_takes_stop(&d->t);
 	}
 	return r;

@@ -374,6 +374,8 @@ int signals_hand_over(struct deputy *d)
 	if (fault_point(FAULT_SHEP_SIGNAL) < 0)
 		return -EIO;
 	r = send_signal(d, &sig);
+	if (fate_is_pending(d->s))
+		return -ECANCELED;
 	d->signals_given++;
 	/* What a return lets in leaves the thread no time in between, however long we take. */
 	d->signals->handling.given_ns = d->signals->handling.returned_ns ? d->signals->handling.returned_ns
@@ -488,7 +490,8 @@ int signals_let_in(struct deputy *d)
 		if (r == 0 || r == -ETIMEDOUT)
 			r = deputy_take_stop(d);
 	}
-	d->state = state;
+	if (!fate_is_pending(d->s))
+		d->state = state;
 	return r;
 }
 
@@ -667,7 +670,7 @@ int signals_default_under_way(const struct deputy *d)
 	return d->signals->left_at == d->t.stops ? d->signals->left : 0;
 }
 
-enum arrival signals_arrived(struct deputy *d)
+int signals_arrived(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 	enum disposition v = judge_signal(d, d->t.sig);
@@ -717,9 +720,9 @@ enum arrival signals_arrived(struct deputy *d)
 		}
 	}
 	if (r < 0 && r != -ESRCH)
-		deputy_lost(s, "a signal cannot be delivered");
+		return deputy_lost(s, "a signal cannot be delivered");
 	if (d->t.stop == TRACEE_ENDED) /* which the kernel tells only once */
-		process_ended(s);
+		return process_ended(s);
 	d->t.stop = TRACEE_RUNNING; /* killed, if it is not: the end follows */
 	return ARRIVAL_PASSED;
 }

@@ -24,7 +24,8 @@ struct signals *signals_new(int (*before_event)(struct shepherd *s));
 struct deputy_signals *signals_new_thread(void);
 [[nodiscard]] int signals_before_event(struct shepherd *s); /* Calls that function. */
 
-enum arrival signals_arrived(struct deputy *d); /* the deputy stands before a signal */
+/* Handles the deputy's signal-delivery stop. Returns an enum arrival, or an error with a pending fate. */
+[[nodiscard]] int signals_arrived(struct deputy *d);
 /* The signal that the thread has taken and that is about to end the process, or to stop it. Else 0. */
 int signals_default_under_way(const struct deputy *d);
 /* A signal for the whole process is the first thread's, if that does not block it; but the kernel passes over a thread

@@ -54,12 +54,12 @@ int deputy_stop(struct deputy *d)
 		if (r < 0)
 			return r;
 		if (d->t.stop == TRACEE_ENDED)
-			process_ended(d->s);
+			return process_ended(d->s);
 		r = signal_loan_unblock(d);
 		if (r < 0)
 			return r;
 		if (d->t.stop == TRACEE_SIGNAL)
-			(void)signals_arrived(d);
+			r = signals_arrived(d);
 		else if (d->t.stop == TRACEE_EVENT || d->t.stop == TRACEE_GROUP)
 			r = jobctl_tell(d->s);
 		if (r < 0)
@@ -71,9 +71,9 @@ int deputy_stop(struct deputy *d)
 int deputy_take_stop(struct deputy *d)
 {
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(d->s);
-	if (d->t.stop == TRACEE_SIGNAL)
-		(void)signals_arrived(d);
+		return process_ended(d->s);
+	if (d->t.stop == TRACEE_SIGNAL && signals_arrived(d) < 0)
+		return -ECANCELED;
 	return deputy_stop(d);
 }
 
@@ -177,6 +177,8 @@ int call_take_home(struct deputy *d, unsigned reason)
 {
 	int r = deputy_stop(d);
 
+	if (fate_is_pending(d->s))
+		return -ECANCELED;
 	d->call.phase = CALL_WAITS;
 	d->state = DEPUTY_HELD;
 	shepherd_want_home(d->s, reason, d->call.m.nr);

@@ -24,6 +24,6 @@
 struct deputy *deputy_borrow(struct shepherd *s, int *ret_error);
 [[nodiscard]] int deputy_give_back(struct deputy *d);
 /* Brings the process home for its call. The guest is told to repeat the call once the move has started. */
-int call_take_home(struct deputy *d, unsigned reason);
+[[nodiscard]] int call_take_home(struct deputy *d, unsigned reason);
 
 #endif

@@ -54,9 +54,13 @@ static int receive_pages(struct shepherd *s, uint64_t *ret_bytes, struct err *e)
 	struct wire_header h;
 	const uint8_t *body;
 
-	for (shepherd_next_part(s, &h, &body); h.type != WIRE_IMAGE_END; shepherd_next_part(s, &h, &body)) {
+	for (;;) {
+		if (shepherd_next_part(s, &h, &body) < 0)
+			return -ECANCELED;
+		if (h.type == WIRE_IMAGE_END)
+			break;
 		if (h.type != WIRE_SPILL_PAGES || wire_spill_pages_decode(&m, body, h.length) < 0)
-			shepherd_refuse(s, &h, -EPROTO);
+			return shepherd_refuse(s, &h, -EPROTO);
 		if (r == 0)
 			r = store_write(s->spill->store, m.at, m.data.data, m.data.len);
 		*ret_bytes += m.data.len;
@@ -79,24 +83,28 @@ static int take_round(struct shepherd *s, enum freeze_kind how, uint64_t *ret_by
 	if (r < 0)
 		return r;
 	r = receive_pages(s, ret_bytes, e);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == 0 && wire_spill_kept_encode(&(struct wire_spill_kept){0}, link_out(s->link)) < 0)
-		deputy_lost(s, "out of memory");
-	shepherd_put_signals_back(s);
-	shepherd_resume_guest(s);
+		return deputy_lost(s, "out of memory");
+	if (shepherd_put_signals_back(s) < 0 || shepherd_resume_guest(s) < 0)
+		return -ECANCELED;
 	if (postcopy_drop(s) < 0)
-		deputy_lost(s, "the deputy cannot be resumed");
+		return deputy_lost(s, "the deputy cannot be resumed");
 	return r;
 }
 
-void spill_round(struct shepherd *s)
+int spill_round(struct shepherd *s)
 {
 	struct err e = {0};
 	uint64_t bytes = 0;
 
 	if (take_round(s, FREEZE_SPILL, &bytes, &e) == 0 && bytes)
-		return;
+		return 0;
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	log_warn("process %d cannot spill: %s", s->pid, e.code ? e.text : "its host has found no pages for that");
-	room_evicted(s, REASON_HOST_MEMORY);
+	return room_evicted(s, REASON_HOST_MEMORY);
 }
 
 int spill_all(struct shepherd *s, struct err *e)

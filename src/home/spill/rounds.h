@@ -6,7 +6,7 @@
 #include "home/core/shepherd.h"
 
 bool spill_is_due(const struct shepherd *s);
-void spill_round(struct shepherd *s); /* Runs one round, at STEP_SPILL. */
+[[nodiscard]] int spill_round(struct shepherd *s); /* Runs one round, at STEP_SPILL. */
 /* Spills all pages before the guest leaves for another host or the disk, so that its image fits anywhere. Does nothing
  * for a process that does not spill. */
 [[nodiscard]] int spill_all(struct shepherd *s, struct err *e);

@@ -59,16 +59,16 @@ int spill_told(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
-static void read_store(struct shepherd *s, uint64_t at, size_t n)
+static int read_store(struct shepherd *s, uint64_t at, size_t n)
 {
 	char text[ERR_TEXT_MAX];
 	int r = store_read(s->spill->store, at, s->page_buffer, n);
 
 	assert(n <= sizeof(s->page_buffer));
 	if (r == 0)
-		return;
+		return 0;
 	(void)snprintf(text, sizeof(text), "its spilled pages cannot be read in %s: %s", s->directory, strerror(-r));
-	deputy_lost_for(s, REASON_NO_DISK, text);
+	return deputy_lost_for(s, REASON_NO_DISK, text);
 }
 
 int spill_give(struct shepherd *s, const struct wire_postcopy_request *m)
@@ -79,7 +79,9 @@ int spill_give(struct shepherd *s, const struct wire_postcopy_request *m)
 
 	if (!n || n > sizeof(s->page_buffer))
 		return -EPROTO;
-	read_store(s, m->addr, n);
+	r = read_store(s, m->addr, n);
+	if (r < 0)
+		return r;
 	s->spill->travelled += n;
 	r = wire_postcopy_reply_encode(&reply, link_out(s->link));
 	return r < 0 ? r : shepherd_send(s);
@@ -118,7 +120,9 @@ int spill_bring_home(struct shepherd *s, const struct missing *absent, struct er
 			int r;
 
 			n = MIN(p->end - at, sizeof(s->page_buffer));
-			read_store(s, p->home + (at - p->start), n);
+			r = read_store(s, p->home + (at - p->start), n);
+			if (r < 0)
+				return r;
 			r = tracee_write(main_tracee(s), at, s->page_buffer, n);
 			if (r < 0)
 				return err_set(e, r, "its spilled pages cannot be put back: %s", strerror(-r));

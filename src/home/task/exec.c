@@ -27,8 +27,7 @@
 
 #define AWAIT_NS (60 * NSEC_PER_SEC)
 
-[[noreturn]] static void detach_new_program(struct deputy *d);
-static void detach_new_program(struct deputy *d)
+static int detach_new_program(struct deputy *d)
 {
 	struct shepherd *s = d->s;
 
@@ -36,8 +35,8 @@ static void detach_new_program(struct deputy *d)
 	prompt_restore(d->t.pid, &d->prompt);
 	follow_if_failed(s);
 	if (fault_point(FAULT_SHEP_EXEC) < 0 || tracee_unmask(&d->t) < 0 || tracee_detach(&d->t, 0) < 0)
-		deputy_kill(s, REASON_INTERNAL, "the program that it executes cannot be let go");
-	process_executed(s);
+		return deputy_kill(s, REASON_INTERNAL, "the program that it executes cannot be let go");
+	return process_executed(s);
 }
 
 /* A call that fails after the kernel has taken the old memory away is followed by a SIGSEGV that ends the process:
@@ -60,36 +59,37 @@ int exec_returned(struct deputy *d, int64_t ret)
 	if (!sysc_begins_program(d->call.m.nr, d->call.m.args) || d->call.not_entered || image_is_restart(ret))
 		return 0;
 	if (ret == 0)
-		detach_new_program(d);
+		return detach_new_program(d);
 	if (!has_its_memory(d))
-		process_ended(s); /* is about to: that is waited for */
+		return process_ended(s); /* is about to: that is waited for */
 	/* A security module may forbid to a traced process what it permits otherwise. */
 	return ret == -EPERM;
 }
 
-void exec_await(struct shepherd *s)
+int exec_await(struct shepherd *s)
 {
 	uint64_t deadline = clock_mono_ns() + AWAIT_NS;
 	struct regs regs;
 	struct deputy *d;
 
 	if (!exec_under_way(s))
-		return;
+		return 0;
 	d = s->threads[0];
 	while (d->t.stop != TRACEE_EXIT) {
 		int r = 0;
 
 		if (d->t.stop == TRACEE_ENDED)
-			process_ended(s);
+			return process_ended(s);
 		if (d->t.stop == TRACEE_SIGNAL)
-			return; /* before the call, or instead of it */
+			return 0; /* before the call, or instead of it */
 		if (d->t.stop != TRACEE_RUNNING)
 			r = tracee_resume(&d->t, TRACEE_TO_SYSCALL, 0);
 		if (r == 0)
 			r = tracee_wait(&d->t, deadline);
 		if (r < 0)
-			return;
+			return 0;
 	}
 	if (tracee_get_regs(&d->t, &regs) == 0)
-		(void)!exec_returned(d, (int64_t)REG_RESULT(&regs));
+		return exec_returned(d, (int64_t)REG_RESULT(&regs)) < 0 ? -ECANCELED : 0;
+	return 0;
 }

@@ -5,10 +5,10 @@
 
 #include "home/core/shepherd.h"
 
-/* The call has ended with ret. Does not return when another program has begun, or the process is ending; 1: the call
- * is to be made at home, without a tracer; 0: it is to be answered. */
+/* The call has ended with ret. Returns 0 if it is to be answered, and 1 if it is to be made at home, without a tracer.
+ * Fails with a pending fate if another program has started, or the process is ending. */
 [[nodiscard]] int exec_returned(struct deputy *d, int64_t ret);
-/* The guest is lost: when it was about to execute another program, that is waited for. Returns when it is not. */
-void exec_await(struct shepherd *s);
+/* Waits for the execve() that a lost guest was making, if any. Fails if that has recorded a later fate. */
+[[nodiscard]] int exec_await(struct shepherd *s);
 
 #endif

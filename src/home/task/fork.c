@@ -20,7 +20,6 @@
 #include "home/core/deputy.h"
 #include "home/core/fate.h"
 #include "home/core/transfer.h"
-#include "home/core/unwind.h"
 #include "home/loan/reply.h"
 #include "home/signal/stop.h"
 #include "home/transport/link.h"
@@ -159,10 +158,9 @@ int fork_give_shepherd(const struct deputy *of, struct tracee *child, struct she
 	if (h.new_process) {
 		s->forked->start = (struct child_start){
 		    h, t, of->idle_regs, of->scratch, of->scratch_size, c->shares, c->stale};
-		s->forked->pending = true;
-		/* main.c continues with child_start.c. Otherwise each generation would run on the stack of all earlier
-		 * ones. */
-		shepherd_unwind();
+		/* The functions on the stack work on the parent's link and event loop, so none of them may continue or
+		 * clean up here. Staying on top of them would make the stack grow with each generation. */
+		longjmp(s->forked->entry, 1);
 	}
 	*child = t;
 	c->fd = h.fd;
@@ -254,6 +252,10 @@ int fork_process(struct deputy *d)
 	r = take_child(d, &child);
 	if (r == 0)
 		r = has_missed_signal(d, &child) || fault_point(FAULT_SHEP_FORK) < 0 ? -EAGAIN : bring_up(d, &child, c);
+	if (fate_is_pending(s)) {
+		tracee_release(&child);
+		return -ECANCELED;
+	}
 	if (r < 0) { /* before the host has heard of it; it may be ours still */
 		(void)kill(c->pid, SIGKILL);
 		while (child.stop != TRACEE_ENDED && tracee_wait(&child, clock_mono_ns() + STEP_NS) == 0)
@@ -265,6 +267,8 @@ int fork_process(struct deputy *d)
 	}
 	tracee_release(&child);
 	idle = deputy_idle(d);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	r = call_answer(d, pid); /* also if the maker has just been killed: its child waits to be made on the host */
 	return idle < 0 ? idle : r;
 }
@@ -310,6 +314,8 @@ int fork_end(struct shepherd *s, const uint8_t *body, size_t n)
 	}
 	d = threads_find(s, c->maker);
 	r = d ? deputy_stop(d) : -EPROTO;
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (r == 0) /* the signal for its end must find all blocked */
 		r = tracee_mask_all(&d->t);
 	if (c->young)

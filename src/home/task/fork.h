@@ -3,6 +3,8 @@
 #ifndef GODWIT_HOME_FORK_H
 #define GODWIT_HOME_FORK_H
 
+#include <setjmp.h>
+
 #include "home/core/shepherd.h"
 #include "home/signal/signals.h"
 #include "image/handover.h"
@@ -22,8 +24,8 @@ struct fork_state {
 	uint8_t psk[32];
 	struct loop_watch *watch; /* This watches verdict_fd. */
 	int verdict_fd; /* The parent's shepherd says here whether the host has the process; 0 if nothing is awaited. */
-	bool pending; /* This shepherd has just been forked, and child_start.c has yet to take over `start`. */
 	struct child_start start;
+	jmp_buf entry; /* The shepherd of a child continues here, in main.c. */
 };
 
 struct shepherd_child **fork_child(struct shepherd *s, int64_t pid); /* its place in the list, which may be empty */

@@ -157,7 +157,7 @@ int maxrss_count(struct deputy *d)
 	d->s->maxrss->left = false;
 	d->s->maxrss->state = PEAK_COUNTED;
 	if (d->t.stop == TRACEE_ENDED)
-		process_ended(d->s);
+		return process_ended(d->s);
 	return r;
 }
 

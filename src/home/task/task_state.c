@@ -102,19 +102,20 @@ static char state_at_home(struct shepherd *s, pid_t tid)
 	return proc_read_stat(tid, &st) < 0 || st.state == 't' ? 'R' : st.state;
 }
 
-static void answer(struct shepherd *s, pid_t asker, union note n)
+static int answer(struct shepherd *s, pid_t asker, union note n)
 {
 	struct wire_view_ask m = {.about = n.other, .kind = VIEW_RIGHT};
 
 	n.state = (uint8_t)state_at_home(s, (pid_t)m.about);
 	if (n.state) {
 		(void)send_note(asker, n);
-		return;
+		return 0;
 	}
 	n.other = (unsigned)asker & ID_MASK;
 	m.seq = n.word;
 	if (wire_view_ask_encode(&m, link_out(s->link)) == 0)
-		(void)!shepherd_send(s);
+		return shepherd_send(s);
+	return 0;
 }
 
 struct deputy *task_state_take(struct shepherd *s, int fd, char *ret)
@@ -127,7 +128,7 @@ struct deputy *task_state_take(struct shepherd *s, int fd, char *ret)
 		return nullptr;
 	n.word = info.ssi_ptr;
 	if (!n.state) {
-		answer(s, (pid_t)info.ssi_pid, n);
+		(void)answer(s, (pid_t)info.ssi_pid, n); /* Without a deputy, the handler ends here. */
 		return nullptr;
 	}
 	d = threads_find(s, (pid_t)n.reader);

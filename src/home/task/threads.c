@@ -89,7 +89,7 @@ static int adopt_thread(struct deputy *maker, pid_t tid)
 	tracee_init_child(&d->t, tid, &maker->t);
 	r = tracee_wait(&d->t, deputy_deadline(d));
 	if (r == 0 && d->t.stop == TRACEE_ENDED)
-		process_ended(d->s);
+		return process_ended(d->s);
 	if (r < 0)
 		return r;
 	d->idle_regs = maker->idle_regs;

@@ -11,6 +11,7 @@
 #include "home/core/tty_notice.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <sys/param.h>
 #include <sys/timerfd.h>
@@ -84,29 +85,30 @@ void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns)
 }
 
 /* The host counts its timeout from the last LINK_PING. */
-void heartbeat_blame_home(struct shepherd *s)
+int heartbeat_blame_home(struct shepherd *s)
 {
 	uint64_t now = clock_slept_ns(), slept = now - MIN(now, s->heartbeat->slept_ns);
 	char text[200], words[CLOCK_WORDS_MAX];
 
 	heartbeat_note_stall(s, clock_mono_ns());
 	if (slept + s->heartbeat->stalled_ns + CALM_NS < heartbeat_patience_ns(s))
-		return;
+		return 0;
 	(void)snprintf(text, sizeof(text), "%s, and the host has failed or given up after %s (godwit run --patience)",
 		       slept > s->heartbeat->stalled_ns ? "this machine has slept"
 							: "this machine or a disk of it has stood still",
 		       clock_words(words, heartbeat_patience_ns(s)));
-	host_lost(s, REASON_LINK_LOST, text);
+	return host_lost(s, REASON_LINK_LOST, text);
 }
 
-void heartbeat_give_up(struct shepherd *s)
+int heartbeat_give_up(struct shepherd *s)
 {
 	char text[100], words[CLOCK_WORDS_MAX];
 
-	heartbeat_blame_home(s);
+	if (heartbeat_blame_home(s) < 0)
+		return -ECANCELED;
 	(void)snprintf(text, sizeof(text), "nothing was heard from the host for %s",
 		       clock_words(words, heartbeat_wait_ns(s)));
-	host_lost(s, REASON_LINK_LOST, text);
+	return host_lost(s, REASON_LINK_LOST, text);
 }
 
 /* The daemons may hear each other although this link is silent. */
@@ -147,7 +149,7 @@ void heartbeat_schedule(struct shepherd *s, uint64_t ns)
 	s->heartbeat->due_ns = clock_mono_ns() + ns;
 	s->heartbeat->timer = loop_add_timer(s->loop, s->heartbeat->due_ns, s->heartbeat->ping, s);
 	if (!s->heartbeat->timer)
-		deputy_lost(s, "out of memory");
+		(void)deputy_lost(s, "out of memory");
 }
 
 void heartbeat_soon(struct shepherd *s)

@@ -46,17 +46,18 @@ void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
 /* Reports a long silence during such a wait for a message. */
 void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns);
 void heartbeat_heard(struct shepherd *s); /* Records that a message has arrived from the host. */
-/* Is called when the link is lost. Ends the process with an explanation if home's own silence has caused that. */
-void heartbeat_blame_home(struct shepherd *s);
+/* Is called when the link is lost. Fails with an explanation if home's own silence has caused that. */
+[[nodiscard]] int heartbeat_blame_home(struct shepherd *s);
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 uint64_t heartbeat_wait_ns(const struct shepherd *s); /* Returns the patience, or less while a checkpoint holds. */
-[[noreturn]] void heartbeat_give_up(struct shepherd *s); /* Gives up a host that was silent for that long. */
+[[nodiscard]] int heartbeat_give_up(struct shepherd *s); /* Gives up a host that was silent for that long. */
 void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot);
 /* Discounts the time up to `until_ns` for which the shepherd was stalled from the host's silence. */
 void heartbeat_note_stall(struct shepherd *s, uint64_t until_ns);
 /* Reports a silent link, or the end of its silence, to godwitd. After a while, it also tells the process's owner. */
 void heartbeat_report_silence(struct shepherd *s);
-/* Schedules the next LINK_PING in `ns` nanoseconds, unless the process is on disk. */
+/* Schedules the next LINK_PING in `ns` nanoseconds, unless the process is on disk. Without memory for the timer, the
+ * process is lost after the present event. */
 void heartbeat_schedule(struct shepherd *s, uint64_t ns);
 
 #endif

@@ -1,7 +1,7 @@
 # The shepherd is a program; its files are tested one at a time, with the test in the place of the others.
 home = '../../../src/home'
 foreach t, sources : {'end' : [home / 'end.c', home / 'core/fate.c'],
-    'link' : [home / 'transport/link.c', home / 'host/messages.c', home / 'move/freeze_guest.c'],
+    'link' : [home / 'transport/link.c', home / 'host/messages.c', home / 'move/freeze_guest.c', home / 'core/fate.c'],
     'step' : [home / 'step.c', home / 'core/home_request.c'],
     'schedule' : [home / 'checkpoint/schedule.c']}
   test('home-' + t, executable('test_home_' + t, 'test_' + t + '.c', sources,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* How a shepherd ends, by what was noted and what fails meanwhile. The process is a real child that sleeps; all who
  * would do something to it or to the host are ours, and say so when they are called. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,6 +14,7 @@
 #include <cmocka.h>
 
 #include "home/cache/cache.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/child_start.h"
 #include "home/core/child.h"
 #include "home/core/daemon.h"
@@ -20,7 +22,6 @@
 #include "home/core/fate.h"
 #include "home/core/home_request.h"
 #include "home/core/tty_notice.h"
-#include "home/core/unwind.h"
 #include "home/end.h"
 #include "home/host/messages.h"
 #include "home/loan/late_errors.h"
@@ -32,12 +33,10 @@
 #include "home/task/exec.h"
 #include "home/task/preexec.h"
 #include "home/transport/link.h"
-#include "home/checkpoint/undo/undo.h"
 
 static struct {
 	char did[200];
-	jmp_buf outermost;
-	bool over;
+	jmp_buf exited;
 	bool executes; /* the deputy is in execve(2), which succeeds */
 	bool link_fails; /* while young children are looked after */
 	struct deputy deputy, young, *threads[1];
@@ -49,16 +48,10 @@ static void did(const char *what)
 	(void)strcat(strcat(now.did, *now.did ? " " : ""), what);
 }
 
-void shepherd_unwind(void)
-{
-	longjmp(now.outermost, 1);
-}
-
 void shepherd_end(struct shepherd *s, enum helper_end how, unsigned reason, const char *fmt, ...)
 {
 	did(how == HELPER_END_LOST ? "lost" : how == HELPER_END_DONE ? "done" : "home");
-	now.over = true;
-	shepherd_unwind();
+	longjmp(now.exited, 1);
 }
 
 void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, uint64_t freeze_ns)
@@ -66,19 +59,16 @@ void shepherd_is_home(struct shepherd *s, unsigned reason, const struct err *e, 
 	shepherd_end(s, HELPER_END_HOME, reason, "home");
 }
 
-void exec_await(struct shepherd *s)
+int exec_await(struct shepherd *s)
 {
 	did("await");
-	if (now.executes)
-		process_executed(s);
+	return now.executes ? process_executed(s) : 0;
 }
 
 int preexec_ask_all_to_grow(struct shepherd *s)
 {
 	did("children");
-	if (now.link_fails)
-		deputy_lost(s, "the link has failed");
-	return 0;
+	return now.link_fails ? deputy_lost(s, "the link has failed") : 0;
 }
 
 int preexec_look(struct shepherd *s)
@@ -202,18 +192,18 @@ static int finish(void **state)
 	return 0;
 }
 
-static const char *after(void (*handler)(struct shepherd *s))
+static const char *after(int (*handler)(struct shepherd *s))
 {
-	if (!setjmp(now.outermost))
-		handler(&shepherd);
-	if (!now.over)
+	assert_int_equal(handler(&shepherd), -ECANCELED);
+	assert_true(fate_take(&shepherd));
+	if (!setjmp(now.exited))
 		end_run(&shepherd);
 	return now.did;
 }
 
-static void find_host_gone(struct shepherd *s)
+static int find_host_gone(struct shepherd *s)
 {
-	deputy_lost(s, "gone");
+	return deputy_lost(s, "gone");
 }
 
 static void a_process_whose_host_is_lost_is_killed_and_its_owner_told(void **state)

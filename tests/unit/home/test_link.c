@@ -18,9 +18,11 @@
 #include "home/call/partial_io.h"
 #include "home/call/procfs.h"
 #include "home/call/stops.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
 #include "home/core/fate.h"
 #include "home/core/home_request.h"
+#include "home/core/transfer.h"
 #include "home/host/messages.h"
 #include "home/host/next_host.h"
 #include "home/host/ping.h"
@@ -46,12 +48,14 @@
 #include "home/task/threads.h"
 #include "home/transport/fatal_signal.h"
 #include "home/transport/heartbeat.h"
+#include "home/transport/link.h"
 #include "home/transport/stats.h"
-#include "home/checkpoint/undo/undo.h"
 
 static struct {
-	char did[400], end[300];
-	jmp_buf ended;
+	char did[400];
+	struct ending ending;
+	struct postcopy postcopy;
+	unsigned flushes, breaks_at; /* The link breaks at this flush, unless that is 0. */
 	struct buf out;
 	uint16_t type; /* of the message that the host has sent */
 	int error; /* of its handler */
@@ -61,24 +65,6 @@ static struct {
 static void did(const char *what)
 {
 	(void)strcat(strcat(now.did, *now.did ? " " : ""), what);
-}
-
-void deputy_lost(struct shepherd *s, const char *why)
-{
-	(void)s;
-	(void)snprintf(now.end, sizeof(now.end), "%s", why);
-	longjmp(now.ended, 1);
-}
-
-void deputy_lost_for(struct shepherd *s, unsigned reason, const char *why)
-{
-	(void)reason;
-	deputy_lost(s, why);
-}
-
-void host_lost(struct shepherd *s, unsigned reason, const char *why)
-{
-	deputy_lost_for(s, reason, why);
 }
 
 int link_recv(struct link *l, struct wire_header *h, const uint8_t **body, struct err *e)
@@ -102,7 +88,8 @@ int link_flush_wait(struct link *l, uint64_t deadline_ns, struct err *e)
 
 	(void)l;
 	(void)deadline_ns;
-	(void)e;
+	if (++now.flushes == now.breaks_at)
+		return err_set(e, -ECONNRESET, "the link is reset");
 	while (now.out.len) {
 		assert_int_equal(wire_header_decode(buf_head(&now.out), &h), 0);
 		did(wire_type_name(h.type));
@@ -204,7 +191,7 @@ int call_finish(struct deputy *d, int64_t ret)
 	(void)ret;
 	d->state = DEPUTY_PARKED;
 	did("answer");
-	return 0;
+	return now.breaks_at ? shepherd_send(d->s) : 0;
 }
 
 int call_give_back(struct deputy *d)
@@ -236,10 +223,11 @@ int jobctl_tell_again(struct shepherd *s)
 	return 0;
 }
 
-void shepherd_drain_image(struct shepherd *s)
+int shepherd_drain_image(struct shepherd *s)
 {
 	(void)s;
 	did("drain");
+	return 0;
 }
 
 /* What no test here comes to. */
@@ -255,10 +243,10 @@ UNUSED(uint64_t, heartbeat_wait_ns, const struct shepherd *s)
 UNUSED(int, undo_set_masks, struct shepherd *s, uint64_t besides)
 UNUSED(bool, spill_is_wanted, struct shepherd *s)
 UNUSED(int, spill_told, struct shepherd *s, const uint8_t *body, size_t n)
-UNUSED(bool, deputy_ends, const struct shepherd *s)
+UNUSED(int, heartbeat_give_up, struct shepherd *s)
+UNUSED(int, room_evicted, struct shepherd *s, unsigned reason)
 UNUSED(bool, deputy_obeys_end, struct shepherd *s)
 UNUSED(int, postcopy_drop, struct shepherd *s)
-UNUSED(void, exclusive_shm_attend, struct shepherd *s)
 
 #define NOTHING(name, ...)     \
 	void name(__VA_ARGS__) \
@@ -268,20 +256,23 @@ NOTHING(link_replay, struct link *l)
 NOTHING(undo_note_effect, struct shepherd *s, enum effect effect, const char *detail)
 NOTHING(undo_note_guest_lives, struct shepherd *s)
 NOTHING(postcopy_done, struct shepherd *s)
-NOTHING(postcopy_settle, struct shepherd *s)
+NOTHING(exclusive_shm_attend, struct shepherd *s)
 NOTHING(partial_cut, struct deputy *d, int64_t *ret)
 NOTHING(shepherd_want_home, struct shepherd *s, unsigned reason, unsigned nr)
-NOTHING(room_evicted, struct shepherd *s, unsigned reason)
 NOTHING(room_guest_freezes, struct shepherd *s)
 
 NOTHING(heartbeat_awaits_host, struct shepherd *s, uint64_t since_ns)
 NOTHING(heartbeat_heard_nothing, struct shepherd *s, uint64_t since_ns)
 NOTHING(heartbeat_heard, struct shepherd *s)
-NOTHING(heartbeat_blame_home, struct shepherd *s)
 
-void heartbeat_give_up(struct shepherd *s)
+int heartbeat_blame_home(struct shepherd *s)
 {
-	deputy_lost(s, "");
+	return 0;
+}
+
+int postcopy_settle(struct shepherd *s)
+{
+	return 0;
 }
 
 static struct deputy one, two, *threads[] = {&one, &two};
@@ -294,6 +285,8 @@ static struct shepherd *away(void)
 	memset(&now, 0, sizeof(now));
 	one = two = (struct deputy){.s = &s, .state = DEPUTY_IDLE};
 	s = (struct shepherd){.threads = threads, .threads_n = 2, .link = (struct link *)&now, .host = "there"};
+	s.ending = &now.ending;
+	s.postcopy = &now.postcopy;
 	return &s;
 }
 
@@ -301,10 +294,8 @@ static const char *sends(struct shepherd *s, uint16_t type)
 {
 	now.type = type;
 	now.did[0] = '\0';
-	if (setjmp(now.ended))
-		return now.end;
-	shepherd_read(s);
-	return now.did;
+	end_forget(s);
+	return shepherd_read(s) < 0 ? now.ending.why : now.did;
 }
 
 static void the_state_decides_what_becomes_of_a_message(void **state)
@@ -388,6 +379,39 @@ static void a_thread_that_does_not_stop_keeps_the_process_away(void **state)
 	assert_false(shepherd_moves(s));
 }
 
+static void a_freeze_goes_no_further_than_the_exchange_that_fails(void **state)
+{
+	static const char *const until[] = {"", "FREEZE settle answer"};
+
+	for (unsigned i = 0; i < ARRAY_SIZE(until); i++) {
+		struct shepherd *s = away();
+		struct err e = {0};
+
+		one.state = DEPUTY_BUSY;
+		now.breaks_at = i + 1;
+		assert_int_equal(shepherd_freeze_guest(s, FREEZE_WHOLE, &e), -ECANCELED);
+		assert_string_equal(now.did, until[i]);
+		assert_true(fate_take(s));
+		assert_non_null(end_take_lost_host(s));
+	}
+}
+
+static void a_lost_link_refuses_exchanges_and_keeps_the_first_explanation(void **state)
+{
+	struct shepherd *s = away();
+
+	now.breaks_at = 1;
+	now.type = WIRE_CALL;
+	assert_int_equal(shepherd_send(s), -ECANCELED);
+	assert_int_equal(shepherd_send(s), -ECANCELED);
+	assert_int_equal(shepherd_read(s), -ECANCELED);
+	assert_int_equal(now.flushes, 1);
+	assert_string_equal(now.did, "");
+	assert_int_equal(deputy_lost(s, "the result cannot be sent"), -ECANCELED);
+	assert_string_equal(end_take_lost_host(s),
+			    "the machine was switched off or cut off, or Godwit was killed there");
+}
+
 static void only_a_deputy_in_a_call_is_settled_for_a_move(void **state)
 {
 	static const bool settled[] = {[DEPUTY_NONE] = false, [DEPUTY_IDLE] = false,     [DEPUTY_PARKED] = false,
@@ -440,6 +464,8 @@ int main(void)
 	    cmocka_unit_test(an_image_comes_only_when_it_was_asked_for),
 	    cmocka_unit_test(all_threads_stop_and_know_what_became_of_their_calls),
 	    cmocka_unit_test(a_thread_that_does_not_stop_keeps_the_process_away),
+	    cmocka_unit_test(a_freeze_goes_no_further_than_the_exchange_that_fails),
+	    cmocka_unit_test(a_lost_link_refuses_exchanges_and_keeps_the_first_explanation),
 	    cmocka_unit_test(only_a_deputy_in_a_call_is_settled_for_a_move),
 	    cmocka_unit_test(a_call_that_is_not_begun_is_given_back_for_a_move),
 	    cmocka_unit_test(a_signal_for_home_holds_the_deputy),

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What the shepherd does next, by what its handlers have noted: here they are ours, and say so when they are called. */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,9 +22,9 @@
 #include "home/loan/loans.h"
 #include "home/move/admit.h"
 #include "home/move/comehome.h"
-#include "home/spill/rounds.h"
 #include "home/orders.h"
 #include "home/signal/jobctl.h"
+#include "home/spill/rounds.h"
 #include "home/step.h"
 #include "home/task/preexec.h"
 #include "home/transport/link.h"
@@ -35,6 +36,7 @@ static struct {
 	unsigned news; /* deputies that have stopped, and of which nobody knows */
 	bool waited; /* for one of them, which has taken the signal that told of others */
 	bool killed; /* a message finds that */
+	bool lost; /* The next read finds that the host is lost. */
 	unsigned home_at; /* the message that wants the process home */
 	unsigned read, turn; /* so many end the turn; 0: none does */
 	bool orders[ORDER_PLACE__MAX], for_home;
@@ -42,6 +44,7 @@ static struct {
 	struct precopy precopy;
 	struct retry retry;
 	struct home_request request;
+	struct ending ending;
 } now;
 
 static void did(const char *what)
@@ -55,14 +58,19 @@ bool link_pending(const struct link *l)
 	return now.messages;
 }
 
-void shepherd_read(struct shepherd *s)
+int shepherd_read(struct shepherd *s)
 {
 	did("read");
 	now.messages--;
+	if (now.lost) {
+		s->ending->pending = true;
+		return -ECANCELED;
+	}
 	if (now.killed)
 		s->threads[0]->t.stop = TRACEE_ENDED;
 	if (++now.read == now.home_at)
 		shepherd_want_home(s, REASON_CALL_HOME, 1);
+	return 0;
 }
 
 bool tracee_news_missed(void)
@@ -105,41 +113,43 @@ int shepherd_send(struct shepherd *s)
 	return 0;
 }
 
-void deputy_lost(struct shepherd *s, const char *why)
+int deputy_lost(struct shepherd *s, const char *why)
 {
 	(void)s;
 	fail_msg("%s", why);
 	exit(1);
 }
 
-static jmp_buf at_end;
-
-void process_ended(struct shepherd *s)
+int process_ended(struct shepherd *s)
 {
 	(void)s;
 	did("end");
-	longjmp(at_end, 1);
+	s->ending->pending = true;
+	return -ECANCELED;
 }
 
-void deputy_read_mail(struct shepherd *s)
+int deputy_read_mail(struct shepherd *s)
 {
 	did("mail");
 	s->mail = false;
+	return 0;
 }
 
-void deputy_handle_stop(struct deputy *d)
+int deputy_handle_stop(struct deputy *d)
 {
 	(void)d;
 	did("look");
+	return 0;
 }
 
 /* The process stays away: its deputy does not stop. */
-void shepherd_come_home(struct shepherd *s, unsigned reason)
+int shepherd_come_home(struct shepherd *s, unsigned reason)
 {
 	did(reason == REASON_REQUESTED ? "ordered" : "home");
 	now.waited = true;
 	if (s->request->pending)
 		s->retry->timer = (struct loop_watch *)&now;
+	return 0;
 }
 
 bool orders_has(const struct shepherd *s, enum order_place which)
@@ -148,7 +158,7 @@ bool orders_has(const struct shepherd *s, enum order_place which)
 	return now.orders[which];
 }
 
-enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
+int orders_carry_out(struct shepherd *s, enum order_place which)
 {
 	(void)s;
 	did("order");
@@ -156,14 +166,15 @@ enum order_result orders_carry_out(struct shepherd *s, enum order_place which)
 	return now.for_home ? ORDER_IS_FOR_HOME : ORDER_IS_TAKEN;
 }
 
-bool room_admits_request(struct shepherd *s)
+int room_admits_request(struct shepherd *s)
 {
-	return true;
+	return 1;
 }
 
-void room_stay(struct shepherd *s)
+int room_stay(struct shepherd *s)
 {
 	s->request->room.stays = false;
+	return 0;
 }
 
 bool next_host_is_awaited(const struct shepherd *s)
@@ -212,14 +223,15 @@ bool room_wants_disk(const struct shepherd *s)
 	return false;
 }
 
-bool disk_take(struct shepherd *s, const char *why)
+int disk_take(struct shepherd *s, const char *why)
 {
-	return false;
+	return 0;
 }
 
-void disk_wake(struct shepherd *s)
+int disk_wake(struct shepherd *s)
 {
 	fail();
+	return 0;
 }
 
 bool spill_is_due(const struct shepherd *s)
@@ -227,9 +239,10 @@ bool spill_is_due(const struct shepherd *s)
 	return false;
 }
 
-void spill_round(struct shepherd *s)
+int spill_round(struct shepherd *s)
 {
 	fail();
+	return 0;
 }
 
 bool checkpoint_is_due(const struct shepherd *s)
@@ -237,9 +250,10 @@ bool checkpoint_is_due(const struct shepherd *s)
 	return false;
 }
 
-void checkpoint_take(struct shepherd *s)
+int checkpoint_take(struct shepherd *s)
 {
 	fail();
+	return 0;
 }
 
 void checkpoints_before_sleep(struct shepherd *s)
@@ -257,6 +271,7 @@ static struct shepherd *away(size_t threads_n)
 	s.precopy = &now.precopy;
 	s.retry = &now.retry;
 	s.request = &now.request;
+	s.ending = &now.ending;
 	return &s;
 }
 
@@ -297,9 +312,19 @@ static void an_end_that_a_handler_has_met_is_not_forgotten(void **state)
 	(void)state;
 	now.messages = 2;
 	now.killed = true;
-	if (!setjmp(at_end))
-		shepherd_step(s);
+	shepherd_step(s);
 	assert_string_equal(now.did, "read end");
+}
+
+static void no_step_follows_a_lost_host(void **state)
+{
+	struct shepherd *s = away(1);
+
+	now.messages = 2;
+	now.news = 1;
+	now.waited = now.lost = now.orders[ORDER_PUT_OFF] = true;
+	shepherd_step(s);
+	assert_string_equal(now.did, "read");
 }
 
 static void a_stream_of_messages_pauses_for_other_events(void **state)
@@ -414,6 +439,7 @@ int main(void)
 	    cmocka_unit_test(a_call_that_is_made_is_answered_before_the_next_message),
 	    cmocka_unit_test(a_stop_is_looked_at_before_the_next_message),
 	    cmocka_unit_test(an_end_that_a_handler_has_met_is_not_forgotten),
+	    cmocka_unit_test(no_step_follows_a_lost_host),
 	    cmocka_unit_test(a_stream_of_messages_pauses_for_other_events),
 	    cmocka_unit_test(a_call_for_home_is_the_last_that_is_taken),
 	    cmocka_unit_test(who_has_lent_its_memory_waits_for_it),
