@@ -74,8 +74,8 @@ static int forget_maker(struct agent *a)
 	stats_forget_maker(a);
 	loop_free(a->loop);
 	a->loop = nullptr;
-	while (a->threads_n) {
-		struct guest_thread *g = a->threads[a->threads_n - 1];
+	while (a->guest.threads_n) {
+		struct guest_thread *g = a->guest.threads[a->guest.threads_n - 1];
 
 		if (g->lifeline_watch)
 			(void)close(g->lifeline);
@@ -83,39 +83,39 @@ static int forget_maker(struct agent *a)
 		thread_remove(g);
 	}
 	if (!a->family->shares) {
-		(void)close(a->uffd);
-		a->uffd = a->b.uffd = a->family->forked_uffd;
+		(void)close(a->guest.uffd);
+		a->guest.uffd = a->b.uffd = a->family->forked_uffd;
 	}
 	a->family->forked_uffd = -1;
-	if (a->maps_fd >= 0)
-		(void)close(a->maps_fd);
-	a->maps_fd = -1;
-	(void)close(a->pagemap);
-	a->pagemap = pages_open(a->family->members[a->family->slot].guest);
-	return a->pagemap < 0 && a->pagemap != -ESRCH ? a->pagemap : loop_new(&a->loop);
+	if (a->guest.maps_fd >= 0)
+		(void)close(a->guest.maps_fd);
+	a->guest.maps_fd = -1;
+	(void)close(a->guest.pagemap);
+	a->guest.pagemap = pages_open(a->family->members[a->family->slot].guest);
+	return a->guest.pagemap < 0 && a->guest.pagemap != -ESRCH ? a->guest.pagemap : loop_new(&a->loop);
 }
 
 /* What the agent knows about the maker also holds for the child, except for the state that each process has alone. */
 static int adopt_process(struct agent *a, const struct guest_fork *f, const struct tracee *child,
 			 const struct regs *regs)
 {
-	struct guest_thread *g = thread_add(a, f->pid, child->pid);
+	struct guest_thread *g = thread_add(&a->guest, f->pid, child->pid);
 
 	if (!g)
 		return -ENOMEM;
 	g->t = *child;
 	g->image->regs = *regs;
 	g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
-	a->home_pid = f->pid;
+	a->guest.home_pid = f->pid;
 	a->mig = f->mig;
 	a->link_id = f->link_id;
 	a->psk_len = f->psk_len;
 	memcpy(a->psk, f->psk, f->psk_len);
-	a->seq = 0;
+	a->guest.seq = 0;
 	if (f->flags & CLONE_CLEAR_SIGHAND)
-		actions_forget(a);
+		actions_forget(&a->guest);
 	else if (!f->young)
-		actions_forget_since(a, f->actions);
+		actions_forget_since(&a->guest, f->actions);
 	a->freeze = 0;
 	a->home_asked = a->stops = a->clone_due = false;
 	agent_cpu_forget(a);
@@ -124,7 +124,7 @@ static int adopt_process(struct agent *a, const struct guest_fork *f, const stru
 	a->b.head.used = (struct image_cpu){0};
 	a->b.head.stopped = false;
 	a->state = AGENT_PREPARED;
-	buf_clear(&a->segments);
+	buf_clear(&a->guest.segments);
 	buf_clear(&a->later);
 	a->epoch->ways = 0;
 	a->cache = cache_new();
@@ -153,8 +153,7 @@ int child_adopt(struct agent *a)
 	const struct fork_handover *h = a->handover;
 	int r;
 
-	assert(!a->maker);
-	a->young = nullptr; /* The other young processes stay with the maker's agent. */
+	a->guest.young = nullptr; /* The other young processes stay with the maker's agent. */
 	file_pages_forget_maker(a);
 	take_family_slot(a, &h->fork, h->child.pid);
 	spill_after_fork(a);

@@ -91,9 +91,9 @@ static int fetch_futex_word(struct guest_thread *g, const struct seccomp_notif *
 	uint64_t op = req->data.args[1] & 0x7f;
 
 	if (op == FUTEX_LOCK_PI || op == FUTEX_LOCK_PI2 || op == FUTEX_TRYLOCK_PI)
-		agent_mem_fetch(g->a, req->data.args[0], sizeof(uint32_t));
+		agent_mem_fetch(g->proc, req->data.args[0], sizeof(uint32_t));
 	else if (op == FUTEX_WAKE_OP)
-		agent_mem_fetch(g->a, req->data.args[4], sizeof(uint32_t));
+		agent_mem_fetch(g->proc, req->data.args[4], sizeof(uint32_t));
 	return CALL_PASSES;
 }
 
@@ -114,14 +114,14 @@ static int forward_time(struct guest_thread *g, const struct seccomp_notif *req)
 	int64_t ret;
 
 	if (agent_clock_time(g->a, req->data.args[0], &ret) == 0)
-		return answer_value(g->a, req->id, ret);
+		return answer_value(g->proc, req->id, ret);
 	return send_call(g, req);
 }
 
 static int forward_cpu_time(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	if (agent_cpu_repeat(g, (unsigned)req->data.nr, call_args(req)))
-		return answer_value(g->a, req->id, 0);
+		return answer_value(g->proc, req->id, 0);
 	return send_call(g, req);
 }
 
@@ -130,7 +130,7 @@ static int forward_clock(struct guest_thread *g, const struct seccomp_notif *req
 	int64_t ret;
 
 	if (agent_clock_call(g->a, (unsigned)req->data.nr, call_args(req), &ret) == 0)
-		return answer_value(g->a, req->id, ret);
+		return answer_value(g->proc, req->id, ret);
 	return forward_cpu_time(g, req);
 }
 
@@ -141,7 +141,7 @@ static int forward_exec(struct guest_thread *g, const struct seccomp_notif *req)
 
 	if (!sysc_begins_program((unsigned)req->data.nr, call_args(req)))
 		return send_call(g, req);
-	if (g->a->threads_n > 1)
+	if (g->proc->threads_n > 1)
 		return CALL_PASSES;
 	r = stats_tell_counts(g->a);
 	return r < 0 ? r : send_last_call(g, req);
@@ -167,12 +167,12 @@ static int forward_map(struct guest_thread *g, const struct seccomp_notif *req)
 
 static int finish_clone(struct guest_thread *g, int64_t ret)
 {
-	return ret >= 0 ? thread_made(g, ret) : answer_value(g->a, g->call.id, ret);
+	return ret >= 0 ? thread_made(g, ret) : answer_value(g->proc, g->call.id, ret);
 }
 
 static int finish_exit(struct guest_thread *g, int64_t ret)
 {
-	return ret == 0 ? thread_ended_at_home(g) : answer_value(g->a, g->call.id, ret);
+	return ret == 0 ? thread_ended_at_home(g) : answer_value(g->proc, g->call.id, ret);
 }
 
 static int finish_barrier(struct guest_thread *g, int64_t ret)
@@ -183,7 +183,7 @@ static int finish_barrier(struct guest_thread *g, int64_t ret)
 
 static int finish_sigreturn(struct guest_thread *g, int64_t ret)
 {
-	return ret == 0 ? signal_returned(g) : answer_value(g->a, g->call.id, ret);
+	return ret == 0 ? signal_returned(g) : answer_value(g->proc, g->call.id, ret);
 }
 
 static const struct handler {
@@ -227,14 +227,14 @@ static bool touches_kept(const struct agent *a, unsigned nr, const uint64_t args
 	return any;
 }
 
-/* Returns where the call is made. If it is forwarded, a->segments has its buffers afterwards. */
+/* Returns where the call is made. If it is forwarded, a->guest.segments has its buffers afterwards. */
 static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t args[6], const struct sysc_memory *mem)
 {
 	if (touches_kept(a, nr, args) || abilities_lack(nr))
 		return SYSC_HOME;
-	if (sysc_is(nr, args) == SYSC_IS_FUTEX && mappings_is_shared_object(a, args[0]))
-		return sysc_request_object(nr, args, mem, &a->segments);
-	return sysc_request(nr, args, mem, &a->segments);
+	if (sysc_is(nr, args) == SYSC_IS_FUTEX && mappings_is_shared_object(&a->guest, args[0]))
+		return sysc_request_object(nr, args, mem, &a->guest.segments);
+	return sysc_request(nr, args, mem, &a->guest.segments);
 }
 
 /* The ranges of files must keep their addresses, by which the deputy knows them, and what the kernel tracks about their
@@ -242,7 +242,8 @@ static enum sysc_class place_call(struct agent *a, unsigned nr, const uint64_t a
  * time. Only home can say whether locked memory may grow. */
 static bool is_pinned(const struct agent *a, uint64_t addr, uint64_t bytes)
 {
-	return agent_in_file_range(a, addr, bytes) || agent_has_kind(a, VMA_NAMELESS | VMA_LOCKED, addr, addr + bytes);
+	return agent_in_file_range(&a->guest, addr, bytes) ||
+	       agent_has_kind(&a->guest, VMA_NAMELESS | VMA_LOCKED, addr, addr + bytes);
 }
 
 /* Prepares for a call that the host's kernel makes once the agent has seen it. Returns false if only home can make it.
@@ -256,9 +257,9 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	if ((is == SYSC_IS_REMAP || guards) && is_pinned(a, args[0], bytes))
 		return false;
 	/* Home must see MADV_DOFORK on a file, or the deputy's child would lack the file. */
-	if (is == SYSC_IS_MADVISE && args[2] == MADV_DOFORK && agent_in_file_range(a, args[0], bytes))
+	if (is == SYSC_IS_MADVISE && args[2] == MADV_DOFORK && agent_in_file_range(&a->guest, args[0], bytes))
 		return false;
-	if (!allocation_is_known(nr, args) || allocation_is_too_vast(nr, args, main_tracee(a)->pid, a->pagemap))
+	if (!allocation_is_known(nr, args) || allocation_is_too_vast(nr, args, main_tracee(a)->pid, a->guest.pagemap))
 		return false;
 	if (is == SYSC_IS_MADVISE || allocation_is_droppable(nr, args))
 		mappings_note_advice(a);
@@ -268,7 +269,7 @@ static bool prepare_native(struct agent *a, unsigned nr, const uint64_t args[6])
 	}
 	if (is == SYSC_IS_REMAP) {
 		postcopy_before_remap(a, args[0], args[1], args[2]);
-		a->files_covered |= a->postcopy->watch || a->precopy.maps.n;
+		a->guest.files_covered |= a->postcopy->watch || a->precopy.maps.n;
 	}
 	shared_objects_note_call(a, nr, args);
 	return true;
@@ -281,11 +282,11 @@ static int serve_native(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 
 	/* All spilled pages of the range would have to return first. After ENOMEM, the C library copies instead. */
-	if (call_is(req) == SYSC_IS_REMAP && a->threads_n > 1 && !spill_fits_budget(a, args[0], args[1]))
-		return answer_value(a, req->id, -ENOMEM);
+	if (call_is(req) == SYSC_IS_REMAP && a->guest.threads_n > 1 && !spill_fits_budget(a, args[0], args[1]))
+		return answer_value(&a->guest, req->id, -ENOMEM);
 	if (allocation_needs_home(nr, args))
 		return agent_leave_to_home(g, req, REASON_HOST_MEMORY);
-	return prepare_native(a, nr, args) ? answer_by_kernel(a, req->id) : CALL_PASSES;
+	return prepare_native(a, nr, args) ? answer_by_kernel(&a->guest, req->id) : CALL_PASSES;
 }
 
 /* Serves a call that reads a clock, or waits by one. */
@@ -297,19 +298,19 @@ static int serve_timed(struct guest_thread *g, const struct seccomp_notif *req)
 	int r;
 
 	if (agent_clock_call(g->a, nr, args, &ret) == 0)
-		return answer_value(g->a, req->id, ret);
+		return answer_value(g->proc, req->id, ret);
 	r = futex_realtime_pays(g, nr, args) ? futex_realtime_begin(g, req) : CALL_PASSES;
 	if (r == CALL_PASSES && futex_timeout_native(g, nr, args))
-		return answer_by_kernel(g->a, req->id);
+		return answer_by_kernel(g->proc, req->id);
 	return r != CALL_PASSES ? r : futex_realtime_begin(g, req);
 }
 
 static int serve_by_class(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const struct handler *h = &handlers[call_is(req)];
-	const struct sysc_memory mem = {agent_read_argument, nullptr, g->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_read_argument, nullptr, g->proc, agent_mem_writable};
 
-	buf_clear(&g->a->segments);
+	buf_clear(&g->proc->segments);
 	switch (place_call(g->a, (unsigned)req->data.nr, call_args(req), &mem)) {
 	case SYSC_FORWARD:
 		return h->forward ? h->forward(g, req) : send_call(g, req);
@@ -320,7 +321,7 @@ static int serve_by_class(struct guest_thread *g, const struct seccomp_notif *re
 	case SYSC_EXIT:
 		return send_last_call(g, req);
 	case SYSC_NOSYS:
-		return answer_value(g->a, req->id, -ENOSYS);
+		return answer_value(g->proc, req->id, -ENOSYS);
 	default:
 		return agent_forward_long(g, req);
 	}
@@ -332,11 +333,11 @@ static int serve_by_class(struct guest_thread *g, const struct seccomp_notif *re
  * home/call/restart.c. The registers are still that call's. Only poll() reads its buffer again. */
 static int forward_restart(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_read_argument, nullptr, g->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_read_argument, nullptr, g->proc, agent_mem_writable};
 
 	if (req->data.args[1] > POLL_MAX ||
-	    sysc_request(SYS_poll, call_args(req), &mem, &g->a->segments) != SYSC_FORWARD)
-		buf_clear(&g->a->segments);
+	    sysc_request(SYS_poll, call_args(req), &mem, &g->proc->segments) != SYSC_FORWARD)
+		buf_clear(&g->proc->segments);
 	return send_call(g, req);
 }
 
@@ -344,7 +345,7 @@ static int serve_restart(struct guest_thread *g, const struct seccomp_notif *req
 {
 	if (call_is(req) == SYSC_IS_RESTART && agent_was_begun(g, (unsigned)req->data.nr))
 		return forward_restart(g, req);
-	return futex_restart_is_ours(g, req) ? answer_by_kernel(g->a, req->id) : CALL_PASSES;
+	return futex_restart_is_ours(g, req) ? answer_by_kernel(g->proc, req->id) : CALL_PASSES;
 }
 
 /* If the thread's previous call was to create a thread, that call is over. */
@@ -424,7 +425,7 @@ static int run_stages(struct guest_thread *g, const struct seccomp_notif *req)
 	int r = CALL_PASSES;
 
 	agent_forget_arguments();
-	buf_clear(&g->a->segments);
+	buf_clear(&g->proc->segments);
 #pragma GCC unroll 16 /* Unrolling turns the table into direct calls. */
 	for (size_t i = 0; i < ARRAY_SIZE(stages); i++) {
 		r = stages[i].offer(g, req);
@@ -459,7 +460,7 @@ static int take_compat_call(struct guest_thread *g, const struct seccomp_notif *
 	g->reissue.place = REISSUE_NONE;
 	g->settled = 0;
 	if (req->data.nr < 0)
-		return answer_error(answer_value(g->a, req->id, -ENOSYS));
+		return answer_error(answer_value(g->proc, req->id, -ENOSYS));
 	r = agent_bring_home(g->a, g, REASON_COMPAT, 0, "a 32-bit call");
 	return r < 0 ? r : agent_take_back(g, req->id);
 }
@@ -472,7 +473,7 @@ static bool is_leaving(const struct agent *a)
 static int serve_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	const struct sysc_memory mem = {agent_mem_read, nullptr, a};
+	const struct sysc_memory mem = {agent_mem_read, nullptr, &a->guest};
 	bool signalled;
 	int r;
 
@@ -511,8 +512,8 @@ static void take_call(struct agent *a, const struct seccomp_notif *req)
 		return;
 	}
 	if (g->phase == THREAD_EXITING) { /* The thread repeats an exit(2) whose answer was lost. Home has made it. */
-		if (answer_error(answer_by_kernel(a, req->id)) < 0)
-			agent_end(a, 1, "a thread of guest %d cannot end", a->home_pid);
+		if (answer_error(answer_by_kernel(&a->guest, req->id)) < 0)
+			agent_end(a, 1, "a thread of guest %d cannot end", a->guest.home_pid);
 		return;
 	}
 	if (g->reissue.nr != (unsigned)req->data.nr || g->reissue.place == REISSUE_HERE)
@@ -576,7 +577,7 @@ static void take_held(struct guest_thread *g)
 	assert(g->call.phase == CALL_DEFERRED || call_waits_for_loan(g->call.phase));
 	take_call(g->a, &req);
 	/* However the call has ended, another thread may wait behind it. */
-	g->a->loans_due |= had_turn && g->call.phase != CALL_NEEDS_CONTENT && g->a->threads_n > 1;
+	g->a->loans_due |= had_turn && g->call.phase != CALL_NEEDS_CONTENT && g->proc->threads_n > 1;
 }
 
 /* Returns the thread that has waited longest for its turn, or null. The kernel numbers calls in their order. */
@@ -584,8 +585,8 @@ static struct guest_thread *whose_turn(const struct agent *a)
 {
 	struct guest_thread *first = nullptr;
 
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g->call.phase == CALL_NEEDS_TURN && (!first || (int64_t)(g->held.id - first->held.id) < 0))
 			first = g;
@@ -600,16 +601,16 @@ void dispatch_waiting(struct agent *a)
 	a->loans_due = false;
 	if (first) /* Otherwise two threads that make long calls could starve a third. */
 		take_held(first);
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (call_waits_for_loan(a->threads[i]->call.phase))
-			take_held(a->threads[i]);
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (call_waits_for_loan(a->guest.threads[i]->call.phase))
+			take_held(a->guest.threads[i]);
 	}
 }
 
 void dispatch_deferred(struct agent *a)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g->call.phase != CALL_DEFERRED)
 			continue;
@@ -636,7 +637,7 @@ static bool waited_for_lease(const struct agent_call *c, int64_t ret)
 
 static void note_time(struct guest_thread *g, const struct wire_reply *m, int64_t ret)
 {
-	struct agent *a = g->a, *owner = agent_owner(a);
+	struct agent *a = g->a;
 	bool spins = spins_note(g, ret);
 
 	/* A reply that was queued behind pages says nothing about the cost of a call here. */
@@ -646,31 +647,40 @@ static void note_time(struct guest_thread *g, const struct wire_reply *m, int64_
 	} else if (!spins) {
 		stats_untimed(g);
 	}
-	agent_clock_heard(owner, m->home_mono_ns);
+	agent_clock_heard(a, m->home_mono_ns);
 	if (g->call.is == SYSC_IS_TIME && ret > 0)
-		agent_clock_told_second(owner, ret);
+		agent_clock_told_second(a, ret);
 }
 
-/* Writes the call's output into the guest's memory, and lets the parts that cache answers learn from it. */
-static int take_output(struct guest_thread *g, const struct wire_reply *m, int64_t ret)
+/* Writes the call's output into the process's memory. A copy stays in its `segments`. */
+static int write_output(struct guest_thread *g, const struct wire_reply *m, int64_t ret)
 {
-	struct agent *a = g->a;
-	struct buf *out = &a->segments;
+	struct buf *out = &g->proc->segments;
+	bool was_overtaken = m->seq != g->proc->seq; /* Another thread has called home meanwhile. */
 	int r;
 
 	/* The output is copied first, as writing may fetch pages, which overwrite the link's buffer. */
 	buf_clear(out);
 	r = buf_append(out, m->segments.data, m->segments.len);
-	if (r == 0 && m->seq != a->seq)
-		r = loans_event(a, LOANS_SIGNAL);
+	if (r == 0 && was_overtaken)
+		r = loans_event(g->a, LOANS_SIGNAL);
 	if (r == 0 && out->len)
-		r = answer_write(a, (struct answer_out){.data = buf_head(out), .bytes = out->len, .segments = true});
+		r = answer_write(g->proc,
+				 (struct answer_out){.data = buf_head(out), .bytes = out->len, .segments = true});
 	if (r == 0)
 		action_replied(g, ret, out);
+	return r;
+}
+
+/* Writes the output of the guest's call, and lets the parts that cache answers learn from it. */
+static int take_output(struct guest_thread *g, const struct wire_reply *m, int64_t ret)
+{
+	int r = write_output(g, m, ret);
+
 	if (r == 0 && ret >= 0)
 		r = agent_cpu_add(g);
 	mask_replied(g, m->ret);
-	cache_replied(g, r < 0 ? r : ret, out);
+	cache_replied(g, r < 0 ? r : ret, &g->proc->segments);
 	return r;
 }
 
@@ -718,15 +728,33 @@ static int complete_call(struct guest_thread *g, const struct wire_reply *m)
 	if (h->finish)
 		return answer_error(h->finish(g, ret));
 	precopy_replied(g);
-	return answer_error(answer_value(a, g->call.id, ret));
+	return answer_error(answer_value(&a->guest, g->call.id, ret));
 }
 
-static int complete_young_call(struct agent *a, struct wire_reply *m)
+/* No loan, cached answer or handler has a part in the calls of a young child, and no signal interrupts them. */
+static int complete_young_call(struct guest_thread *g, const struct wire_reply *m)
+{
+	int r;
+
+	assert(g->call.phase == CALL_AT_HOME);
+	if (sysc_may_block(g->call.nr) || g->a->postcopy->watch)
+		stats_untimed(g);
+	agent_clock_heard(g->a, m->home_mono_ns);
+	if (image_is_restart(m->ret))
+		return -EPROTO;
+	r = write_output(g, m, m->ret);
+	if (r < 0 && r != -EFAULT)
+		return r;
+	g->call.phase = CALL_NONE;
+	return answer_error(answer_value(g->proc, g->call.id, r < 0 ? r : m->ret));
+}
+
+static int take_young_reply(struct agent *a, struct wire_reply *m)
 {
 	struct guest_thread *g = nullptr;
 	int r = preexec_reply(a, m, &g);
 
-	return g ? preexec_spare_maker(a, m->tid, complete_call(g, m)) : r;
+	return g ? preexec_spare_maker(a, m->tid, complete_young_call(g, m)) : r;
 }
 
 int agent_reply(struct agent *a, const uint8_t *body, size_t n)
@@ -738,9 +766,9 @@ int agent_reply(struct agent *a, const uint8_t *body, size_t n)
 	if (r < 0)
 		return r;
 	loop_arrived(a->loop, 0);
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (!g)
-		return complete_young_call(a, &m);
+		return take_young_reply(a, &m);
 	if (g->call.phase != CALL_AT_HOME || m.seq != g->call.seq)
 		return -EPROTO;
 	return complete_call(g, &m);

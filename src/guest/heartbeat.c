@@ -47,8 +47,8 @@ static bool is_calm(const struct agent *a)
 {
 	if (a->postcopy->watch)
 		return false;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == CALL_WAITS_HERE || a->threads[i]->until.active)
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->call.phase == CALL_WAITS_HERE || a->guest.threads[i]->until.active)
 			return false;
 	}
 	return true;

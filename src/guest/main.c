@@ -106,14 +106,14 @@ static const struct paging_listener loans_on_paging = {.before_request = flush_l
 
 static bool make_core(struct agent *a)
 {
-	a->actions = actions_new(nullptr);
+	a->guest.actions = actions_new(nullptr);
 	a->cpu_share = calloc(1, sizeof(*a->cpu_share));
 	a->daemon = daemon_new();
 	a->epoch = calloc(1, sizeof(*a->epoch));
 	a->family = calloc(1, sizeof(*a->family));
 	a->link_end = agent_link_new(&messages_reader);
 	a->served = stats_new();
-	return a->actions && a->cpu_share && a->daemon && a->epoch && a->family && a->link_end && a->served;
+	return a->guest.actions && a->cpu_share && a->daemon && a->epoch && a->family && a->link_end && a->served;
 }
 
 static bool make_memory(struct agent *a)
@@ -170,7 +170,7 @@ static void start_for_child(struct agent *a)
 	if (r == 0)
 		r = orders_greet(a, a->handover->daemon);
 	if (r < 0)
-		agent_end(a, 1, "process %d has no agent: %s", a->home_pid, strerror(-r));
+		agent_end(a, 1, "process %d has no agent: %s", a->guest.home_pid, strerror(-r));
 }
 
 static int run_agent(struct agent *a)
@@ -199,8 +199,11 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run", required_argument, nullptr, 'r'}, {"mig", required_argument, nullptr, 'm'}, {0}};
-	static struct agent a = {
-	    .memfd = -1, .uffd = -1, .notify = -1, .pagemap = -1, .maps_fd = -1, .last_pid = -1, .run_dir = RUN_DIR};
+	static struct agent a = {.guest = {.a = &a, .maps = &a.b.target, .uffd = -1, .pagemap = -1, .maps_fd = -1},
+				 .memfd = -1,
+				 .notify = -1,
+				 .last_pid = -1,
+				 .run_dir = RUN_DIR};
 	int opt;
 
 	zygote_begin(&argc, &argv, warm);
@@ -221,7 +224,7 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	(void)prctl(PR_SET_DUMPABLE, 0);
-	buf_init(&a.segments, 0);
+	buf_init(&a.guest.segments, 0);
 	buf_init(&a.later, 0);
 	(void)signal(SIGPIPE, SIG_IGN);
 	/* The unit's LimitFSIZE= is not meant for the guest's memory. A hard limit gives an error, not a signal. */

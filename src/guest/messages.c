@@ -104,7 +104,7 @@ static int resume_guest(struct agent *a, const uint8_t *body, size_t n)
 static int guest_has_left(struct agent *a, const uint8_t *body, size_t n)
 {
 	loans_end(a);
-	agent_end(a, 0, "guest %d has left", a->home_pid);
+	agent_end(a, 0, "guest %d has left", a->guest.home_pid);
 }
 
 /* A row allows a message in the states from `first` to `last`. It has one of the two kinds of handler. */

@@ -55,7 +55,7 @@ static int say_hello(struct agent *a)
 	bool has_run = a->state >= AGENT_RUNNING || a->family->born;
 	struct wire_helper_hello m = {.kind = HELPER_AGENT,
 				      .state = has_run ? HELPER_AWAY : HELPER_PREPARING,
-				      .pid = a->home_pid,
+				      .pid = a->guest.home_pid,
 				      .home = wire_str(a->home),
 				      .host = wire_str(a->daemon->node),
 				      .mig = a->mig,
@@ -97,7 +97,7 @@ static int prepare_guest(struct agent *a, const uint8_t *body, size_t n)
 	a->psk_len = m.psk.len;
 	(void)!wire_str_copy(a->home, sizeof(a->home), m.home);
 	(void)!wire_str_copy(a->daemon->node, sizeof(a->daemon->node), m.host);
-	a->home_pid = (pid_t)m.pid;
+	a->guest.home_pid = (pid_t)m.pid;
 	a->waits->ahead_ns = m.mono_ahead_ns;
 	if (fault_point(FAULT_GUEST_ORDERED) < 0)
 		r = err_reason(&e, REASON_FAULT, -EIO, "fault point guest-ordered");
@@ -173,7 +173,8 @@ void orders_signalled(struct agent *a, int sig)
 		return;
 	}
 	a->orders->early = 0;
-	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->home_pid, a->home, sigabbrev_np(sig));
+	log_info("guest %d of %s is sent home: somebody here has sent SIG%s", a->guest.home_pid, a->home,
+		 sigabbrev_np(sig));
 	a->daemon->unwanted = true;
 	status_report(a);
 	if (agent_bring_home(a, nullptr, REASON_EVICTED, 0, reason_sentence(REASON_EVICTED)) < 0)

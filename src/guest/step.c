@@ -41,8 +41,8 @@ static bool is_ready_for_image(const struct guest_thread *g)
 
 static bool all_stopped(const struct agent *a)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (!is_ready_for_image(a->threads[i]))
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (!is_ready_for_image(a->guest.threads[i]))
 			return false;
 	}
 	return true;
@@ -66,7 +66,7 @@ enum agent_next agent_next(const struct agent *a)
 		return STEP_LOANS;
 	if (unmapped_is_due())
 		return STEP_MAPS;
-	if (a->hold_due && !a->young)
+	if (a->hold_due && !a->guest.young)
 		return STEP_HOLD;
 	if (a->later.len)
 		return STEP_LATER;

@@ -39,7 +39,7 @@ int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m)
 
 int loans_finish_wait(struct guest_thread *g, int64_t ret)
 {
-	return answer_value(g->a, g->call.id, ret);
+	return answer_value(g->proc, g->call.id, ret);
 }
 
 #define NONE(type, name, ...)   \

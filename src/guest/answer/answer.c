@@ -29,11 +29,11 @@ void answer_expect(struct guest_thread *g, const struct seccomp_notif *req, bool
 	g->answer.at_risk = may_be_lost && (sysc_may_block(nr) || sysc_undo(nr, call_args(req)) != SYSC_UNDO_NOTHING);
 }
 
-static struct guest_thread *find_caller(const struct agent *a, uint64_t id)
+static struct guest_thread *find_caller(const struct guest_process *proc, uint64_t id)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->answer.id == id)
-			return a->threads[i];
+	for (size_t i = 0; i < proc->threads_n; i++) {
+		if (proc->threads[i]->answer.id == id)
+			return proc->threads[i];
 	}
 	return nullptr;
 }
@@ -45,30 +45,30 @@ static uint64_t current_id(const struct guest_thread *caller, uint64_t id)
 
 uint64_t answer_current_id(const struct agent *a, uint64_t id)
 {
-	return current_id(find_caller(a, id), id);
+	return current_id(find_caller(&a->guest, id), id);
 }
 
-static int write_buffer(void *a, uint64_t addr, void *p, size_t n)
+static int write_buffer(void *proc, uint64_t addr, void *p, size_t n)
 {
-	return agent_mem_write(a, addr, p, n);
+	return agent_mem_write(proc, addr, p, n);
 }
 
-int answer_write(struct agent *a, struct answer_out out)
+int answer_write(struct guest_process *proc, struct answer_out out)
 {
-	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, a};
+	const struct sysc_memory mem = {agent_mem_read, agent_mem_write, proc};
 
 	if (!out.bytes)
 		return 0;
 	if (out.segments)
 		return sysc_apply(out.data, out.bytes, &mem);
 	if (out.among)
-		return iovecs_copy(a, out.among, out.to, (struct iovec){(void *)out.data, out.bytes}, write_buffer);
-	return agent_mem_write(a, out.to, out.data, out.bytes);
+		return iovecs_copy(proc, out.among, out.to, (struct iovec){(void *)out.data, out.bytes}, write_buffer);
+	return agent_mem_write(proc, out.to, out.data, out.bytes);
 }
 
-static int send_response(struct agent *a, uint64_t id, const struct answer *x)
+static int send_response(struct guest_process *proc, uint64_t id, const struct answer *x)
 {
-	struct guest_thread *g = find_caller(a, id);
+	struct guest_thread *g = find_caller(proc, id);
 	struct seccomp_notif_resp resp = {.id = current_id(g, id)};
 	bool by_kernel = x->from == ANSWER_OF_KERNEL;
 	bool at_risk = g && g->answer.at_risk && !by_kernel;
@@ -87,7 +87,7 @@ static int send_response(struct agent *a, uint64_t id, const struct answer *x)
 		resp.error = -ERESTARTSYS_;
 		resp.val = resp.flags = 0;
 	}
-	r = affinity_answer(a, &resp);
+	r = affinity_answer(proc->a, &resp);
 	if (r < 0)
 		return r == -ENOENT ? 0 : r; /* -ENOENT means that the guest has been killed meanwhile. */
 	if (g && g->t.asked && !by_kernel) {
@@ -97,14 +97,14 @@ static int send_response(struct agent *a, uint64_t id, const struct answer *x)
 	return 0;
 }
 
-int answer_give(struct agent *a, uint64_t id, const struct answer *x)
+int answer_give(struct guest_process *proc, uint64_t id, const struct answer *x)
 {
 	int r;
 
-	if (answer_write(a, x->out) < 0)
+	if (answer_write(proc, x->out) < 0)
 		return CALL_PASSES;
-	stats_answer(a, id, x->ret, x->from);
-	r = send_response(a, id, x);
+	stats_answer(proc->a, id, x->ret, x->from);
+	r = send_response(proc, id, x);
 	return r < 0 ? r : CALL_ANSWERED;
 }
 
@@ -150,7 +150,7 @@ int agent_take_back(struct guest_thread *g, uint64_t id)
 {
 	int r = g->t.stop == TRACEE_RUNNING ? tracee_interrupt(&g->t) : 0;
 
-	return r < 0 ? r : answer_error(answer_value(g->a, id, -ERESTARTNOINTR_));
+	return r < 0 ? r : answer_error(answer_value(g->proc, id, -ERESTARTNOINTR_));
 }
 
 int agent_take_out(struct guest_thread *g, uint64_t id)
@@ -159,7 +159,7 @@ int agent_take_out(struct guest_thread *g, uint64_t id)
 	int r = tracee_interrupt(&g->t);
 
 	if (r == 0)
-		r = answer_error(answer_value(g->a, id, -ERESTARTNOINTR_));
+		r = answer_error(answer_value(g->proc, id, -ERESTARTNOINTR_));
 	while (r == 0 && g->t.stop == TRACEE_RUNNING)
 		r = tracee_wait(&g->t, deadline);
 	g->answer.kept = false; /* This was the stop that the answer was kept for, and any restart code is right. */

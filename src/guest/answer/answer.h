@@ -34,19 +34,19 @@ void answer_expect(struct guest_thread *g, const struct seccomp_notif *req, bool
 uint64_t answer_current_id(const struct agent *a, uint64_t id);
 /* Completes the call that arrived as notification `id`. Returns CALL_PASSES if its memory cannot be written, in which
  * case the call still waits. */
-[[nodiscard]] int answer_give(struct agent *a, uint64_t id, const struct answer *x);
+[[nodiscard]] int answer_give(struct guest_process *proc, uint64_t id, const struct answer *x);
 /* Only writes the memory. This serves results that come in parts, and windows that must open before the thread
  * continues. Returns 0, -EFAULT or -EPROTO. */
-[[nodiscard]] int answer_write(struct agent *a, struct answer_out out);
+[[nodiscard]] int answer_write(struct guest_process *proc, struct answer_out out);
 
-[[nodiscard]] static inline int answer_value(struct agent *a, uint64_t id, int64_t ret)
+[[nodiscard]] static inline int answer_value(struct guest_process *proc, uint64_t id, int64_t ret)
 {
-	return answer_give(a, id, &(struct answer){.ret = ret});
+	return answer_give(proc, id, &(struct answer){.ret = ret});
 }
 
-[[nodiscard]] static inline int answer_by_kernel(struct agent *a, uint64_t id)
+[[nodiscard]] static inline int answer_by_kernel(struct guest_process *proc, uint64_t id)
 {
-	return answer_give(a, id, &(struct answer){.from = ANSWER_OF_KERNEL});
+	return answer_give(proc, id, &(struct answer){.from = ANSWER_OF_KERNEL});
 }
 
 /* Reduces a handler's result to 0 or -errno. */

@@ -24,7 +24,8 @@ bool iovecs_of(struct agent *a, const __u64 args[6], bool vector, struct places 
 	ret->n = vector ? args[2] : 1;
 	ret->bytes = 0;
 	ret->v[0] = (struct iovec){(void *)(uintptr_t)args[1], args[2]};
-	if (vector && (!ret->n || ret->n > IOV_MAX || agent_mem_read(a, args[1], ret->v, ret->n * sizeof(*ret->v)) < 0))
+	if (vector &&
+	    (!ret->n || ret->n > IOV_MAX || agent_mem_read(&a->guest, args[1], ret->v, ret->n * sizeof(*ret->v)) < 0))
 		return false;
 	for (struct iovec *v = ret->v; v < ret->v + ret->n; v++) {
 		bool in_range = v->iov_len <= IMAGE_TASK_END && (uintptr_t)v->iov_base <= IMAGE_TASK_END - v->iov_len;
@@ -40,13 +41,13 @@ bool iovecs_of(struct agent *a, const __u64 args[6], bool vector, struct places 
 bool iovecs_are_writable(struct agent *a, const struct places *p)
 {
 	for (const struct iovec *v = p->v; v < p->v + p->n; v++) {
-		if (v->iov_len && !agent_mem_writable(a, (uintptr_t)v->iov_base, v->iov_len))
+		if (v->iov_len && !agent_mem_writable(&a->guest, (uintptr_t)v->iov_base, v->iov_len))
 			return false;
 	}
 	return true;
 }
 
-int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct iovec ours, iovec_fn copy)
+int iovecs_copy(struct guest_process *proc, const struct places *p, uint64_t done, struct iovec ours, iovec_fn copy)
 {
 	int r = 0;
 
@@ -58,7 +59,7 @@ int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct i
 			continue;
 		}
 		part = MIN(v->iov_len - done, ours.iov_len);
-		r = copy(a, (uintptr_t)v->iov_base + done, ours.iov_base, part);
+		r = copy(proc, (uintptr_t)v->iov_base + done, ours.iov_base, part);
 		ours = (struct iovec){(uint8_t *)ours.iov_base + part, ours.iov_len - part};
 		done = 0;
 	}
@@ -67,5 +68,5 @@ int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct i
 
 int iovecs_get(struct agent *a, const struct places *p, uint64_t done, void *to, uint64_t n)
 {
-	return iovecs_copy(a, p, done, (struct iovec){to, n}, agent_mem_read);
+	return iovecs_copy(&a->guest, p, done, (struct iovec){to, n}, agent_mem_read);
 }

@@ -20,8 +20,9 @@ bool iovecs_of(struct agent *a, const __u64 args[6], bool vector, struct places 
 bool iovecs_are_writable(struct agent *a, const struct places *p);
 /* Reads `n` bytes of the buffers from offset `done` on, which must exist. Returns 0 or -EFAULT. */
 [[nodiscard]] int iovecs_get(struct agent *a, const struct places *p, uint64_t done, void *to, uint64_t n);
-typedef int (*iovec_fn)(void *agent, uint64_t addr, void *p, size_t n);
+typedef int (*iovec_fn)(void *proc, uint64_t addr, void *p, size_t n);
 /* Copies in either direction, by a function that copies one buffer. */
-[[nodiscard]] int iovecs_copy(struct agent *a, const struct places *p, uint64_t done, struct iovec ours, iovec_fn copy);
+[[nodiscard]] int iovecs_copy(struct guest_process *proc, const struct places *p, uint64_t done, struct iovec ours,
+			      iovec_fn copy);
 
 #endif

@@ -121,7 +121,7 @@ static bool has_path(struct agent *a, const struct sysc_question *q, const char 
 	char asked[FILE_LINK_SIZE];
 	size_t n = strlen(path) + 1;
 
-	return agent_read_argument(a, q->path, asked, n) == 0 && memcmp(asked, path, n) == 0;
+	return agent_read_argument(&a->guest, q->path, asked, n) == 0 && memcmp(asked, path, n) == 0;
 }
 
 /* clang asks for the true name of each header. */
@@ -156,7 +156,7 @@ int answers_serve(struct answers *all, struct guest_thread *g, const struct secc
 	const struct entry *x = q->asks ? find_current(all, g->a, q) : find_entry(all, &k);
 
 	if (x)
-		return answer_give(g->a, req->id,
+		return answer_give(g->proc, req->id,
 				   &(struct answer){x->ret, {q->out, x->data, x->bytes, .segments = !q->asks}});
 	g->fd_may_change = k.kind == KEY_ISATTY && threads_may_change(g->a, 0, k.owner, SYSC_LEAVES_NOTHING);
 	return CALL_PASSES;
@@ -166,7 +166,7 @@ static bool may_stay(const struct guest_thread *g, const struct key *k, int64_t 
 {
 	/* Another thread may have replaced the descriptor meanwhile, by an earlier or a later call. */
 	if (k->kind == KEY_ISATTY)
-		return ret == -ENOTTY && !g->fd_may_change && g->call.seq == g->a->seq;
+		return ret == -ENOTTY && !g->fd_may_change && g->call.seq == g->proc->seq;
 	return k->kind && ret >= 0 && ret != unmapped && out.len <= DATA_MOST &&
 	       !(out.data && memmem(out.data, out.len, &unmapped, sizeof(unmapped)));
 }

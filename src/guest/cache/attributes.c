@@ -107,7 +107,7 @@ static bool read_path(struct agent *a, uint64_t addr, char path[PATH_MAX])
 		piece = IMAGE_PAGE - (addr + got) % IMAGE_PAGE;
 		piece = piece < PATH_PIECE ? piece : PATH_PIECE;
 		piece = piece < PATH_MAX - got ? piece : PATH_MAX - got;
-		if (agent_read_argument(a, addr + got, path + got, piece) < 0)
+		if (agent_read_argument(&a->guest, addr + got, path + got, piece) < 0)
 			return false;
 		if (memchr(path + got, 0, piece))
 			return true;
@@ -234,12 +234,12 @@ int attributes_serve(struct names *n, struct agent *a, const struct seccomp_noti
 	n->asked.end = find_end(n, a, q, n->asked.path);
 	if (is_stat(q) && end->slot != PATHS_NOWHERE && end->type != LISTING_ABSENT) {
 		n->mask = q->mask;
-		note_stat(n, end, a->seq);
+		note_stat(n, end, a->guest.seq);
 	}
 	if (!end->vouched || !word_holds(n, a) || !find_answer(n, q, &x, &st))
 		return CALL_PASSES;
 	dentries_served(n->paths);
-	return answer_give(a, req->id, &x);
+	return answer_give(&a->guest, req->id, &x);
 }
 
 /* ---- other calls ----------------------------------------------------------------------------------------------- */
@@ -262,7 +262,7 @@ void attributes_note_call(struct names *n, const struct agent *a, const struct s
 {
 	if (sysc_enters((unsigned)req->data.nr))
 		dentries_leave(n->paths);
-	n->spare |= a->threads_n == 1 && frees_number(n, call_is(req), call_args(req));
+	n->spare |= a->guest.threads_n == 1 && frees_number(n, call_is(req), call_args(req));
 }
 
 /* ---- what goes home -------------------------------------------------------------------------------------------- */
@@ -284,7 +284,7 @@ static void wish_for_favourites(const struct names *n, const struct agent *a, st
 	if (n->twice && end->slot != PATHS_NOWHERE && is_about(&n->last, end))
 		wish_for(w, end->slot, n->last.name);
 	for (const struct favourite *f = n->favourites; f < n->favourites + FAVOURITES; f++) {
-		if (f->again && a->seq - f->seq <= RECENT)
+		if (f->again && a->guest.seq - f->seq <= RECENT)
 			wish_for(w, f->slot, f->name);
 	}
 }
@@ -292,10 +292,10 @@ static void wish_for_favourites(const struct names *n, const struct agent *a, st
 static int send_want(struct names *n, struct agent *a)
 {
 	struct wire_names_directory learn[NAMES_LEARN_MOST];
-	struct wire_names_want m = {.seq = a->seq, .mask = n->mask};
+	struct wire_names_want m = {.seq = a->guest.seq, .mask = n->mask};
 	struct wishes w;
 
-	n->wanted.seq = a->seq;
+	n->wanted.seq = a->guest.seq;
 	n->wanted.mask = m.mask;
 	if (!dentries_want(n->paths, &m, learn))
 		return 0;
@@ -318,7 +318,7 @@ int attributes_before_trip(struct names *n, struct agent *a, const struct seccom
 {
 	unsigned nr = (unsigned)req->data.nr;
 
-	if (sysc_ends_process(nr, call_args(req), a->threads_n == 1) || sysc_begins_program(nr, call_args(req)))
+	if (sysc_ends_process(nr, call_args(req), a->guest.threads_n == 1) || sysc_begins_program(nr, call_args(req)))
 		return attributes_let_go(n, a);
 	return n->asked.id && n->asked.id == req->id ? send_want(n, a) : 0;
 }
@@ -361,7 +361,7 @@ int attributes_told(struct names *n, struct agent *a, const uint8_t *body, size_
 
 void attributes_replied(struct names *n, const struct guest_thread *g, int64_t ret)
 {
-	bool alone = g->a->threads_n == 1 && g->call.seq == g->a->seq; /* all the while */
+	bool alone = g->proc->threads_n == 1 && g->call.seq == g->proc->seq; /* all the while */
 	enum sysc_asks asks = sysc_question(g->call.nr, g->call.args).asks;
 
 	if (sysc_sets_limit(g->call.nr, g->call.args))

@@ -40,13 +40,11 @@ int cache_serve(struct guest_thread *g, const struct seccomp_notif *req)
 
 int cache_before_trip(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	return g->a->maker ? 0 : attributes_before_trip(g->a->cache->names, g->a, req);
+	return attributes_before_trip(g->a->cache->names, g->a, req);
 }
 
 void cache_replied(struct guest_thread *g, int64_t ret, const struct buf *segments)
 {
-	if (g->a->maker)
-		return;
 	answers_replied(g->a->cache->answers, g, ret, segments);
 	attributes_replied(g->a->cache->names, g, ret);
 }

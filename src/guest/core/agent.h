@@ -55,6 +55,29 @@ enum agent_state {
 	AGENT_STATE__MAX
 };
 
+/* A process that the agent serves: its guest, or one of the guest's young children (young.h). Code that works for both
+ * takes this struct, or finds it through a thread. */
+struct guest_process {
+	struct agent *a;
+	pid_t home_pid;
+	struct guest_thread **threads; /* The main thread is at index 0. */
+	size_t threads_n;
+	struct guest_young *young; /* The list holds the process's children that have no agent yet. */
+
+	int uffd, pagemap; /* A young child that shares the guest's memory borrows these from the guest. */
+	int maps_fd; /* /proc/PID/maps is opened on first use; until then this is -1. */
+	/* These mappings include the ranges that come from files, or did until the process mapped over them. The
+	 * guest's are its builder's `target`. */
+	struct image_maps *maps;
+	bool files_covered; /* Memory under a userfaultfd may cover a file's range: see agent_check_file_ranges(). */
+	uint64_t *poisoned; /* These pages are poisoned: see memory/absent_pages.h. */
+	size_t poisoned_n;
+
+	struct actions *actions;
+	uint64_t seq; /* The last CALL had this sequence number. */
+	struct buf segments; /* The current call's buffers are collected here. */
+};
+
 /* This struct holds what several parts use. Each part keeps its other state behind a pointer to a struct of its own. */
 struct agent {
 	struct loop *loop;
@@ -65,19 +88,13 @@ struct agent {
 	char home[65];
 	uint8_t psk[64];
 	size_t psk_len;
-	pid_t home_pid;
 
+	struct guest_process guest;
 	int last_pid; /* This socket leads to init of the guest's pid namespace, which sets the next thread id. */
-	struct guest_thread **threads; /* The main thread is at index 0. */
-	size_t threads_n;
-	int memfd, uffd, notify, pagemap;
-	int maps_fd; /* /proc/PID/maps is opened on first use; until then this is -1. */
+	int memfd, notify;
 	uint64_t memfd_dev, memfd_ino;
 	bool track; /* The kernel tracks which pages are written. */
-	struct builder b; /* b.target lists the ranges that come from files, or did until the guest mapped over them. */
-	uint64_t *poisoned; /* These pages are poisoned: see memory/absent_pages.h. */
-	size_t poisoned_n;
-	bool files_covered; /* Memory under a userfaultfd may cover a file's range: see agent_check_file_ranges(). */
+	struct builder b;
 	uint8_t *batch; /* The image's buffer is allocated early, as a host that evicts may have no memory left. */
 	struct cpu_layout home_cpu; /* Signal frames use this layout. */
 	/* Only home may change these ranges: the vdso with vvar, and what memory/exclusive_shm.c and stub/windows.c
@@ -90,8 +107,6 @@ struct agent {
 	uint64_t link_heard_ns, link_heard_bytes;
 	struct spins spins;
 	bool relaxed; /* prompt_hurry() keeps its state here. */
-	uint64_t seq; /* The last CALL had this sequence number. */
-	struct buf segments; /* The current call's buffers are collected here. */
 	uint64_t answered_ns, answered; /* These count the non-blocking calls since the last report to godwitd. */
 	uint8_t treat; /* LINK_PING brings this enum process_treat, which the host's godwitd is told. */
 
@@ -106,12 +121,7 @@ struct agent {
 	struct buf later; /* Messages that arrive during a wait for a page are queued here. */
 
 	struct guest_thread *cloning; /* This thread is about to create another, or the pointer is null. */
-	struct guest_young *young; /* The list holds the guest's children that have no agent yet. */
-	/* If this is set, the struct is the copy for a young process. The copy shares all parts except `actions` with
-	 * its maker, and has neither loans nor cached answers. */
-	struct agent *maker;
 
-	struct actions *actions;
 	struct alone *alone;
 	struct cache *cache;
 	struct agent_clock *clock;
@@ -162,10 +172,10 @@ static inline bool call_is_interrupted(const struct regs *regs)
 	return (int64_t)REG_CALL(regs) >= 0 && image_is_restart((int64_t)REG_RESULT(regs));
 }
 
-/* Returns the agent that owns the link and the loop: the maker's for a young process, and otherwise `a` itself. */
-static inline struct agent *agent_owner(struct agent *a)
+/* Returns true for a young child. Such a process has neither loans nor cached answers. */
+static inline bool process_is_young(const struct guest_process *proc)
 {
-	return a->maker ? a->maker : a;
+	return proc != &proc->a->guest;
 }
 
 /* Returns the address of the instruction whose calls pass the filter, or 0 if there is none. The guest cannot change

@@ -2,15 +2,12 @@
 /* See bring_home.h. */
 #include "bring_home.h"
 #include "link.h"
-#include "young.h"
 
 int agent_bring_home(struct agent *a, struct guest_thread *g, unsigned reason, unsigned nr, const char *sentence)
 {
 	struct wire_bring_home m = {.reason = reason, .nr = (uint16_t)nr, .sentence = wire_str(sentence)};
 	int r = 0;
 
-	if (a->maker)
-		return young_needs_agent(a);
 	/* Home already has the image. Wherever the guest continues, it will run into the same reason again. */
 	if (a->state == AGENT_FROZEN)
 		return 0;

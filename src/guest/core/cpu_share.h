@@ -12,7 +12,7 @@ struct cpu_share {
 };
 
 /* Returns the CPU time in ns that the guest has used on this host, or 0 if the guest has ended. */
-uint64_t agent_cpu_clock(const struct agent *a);
+uint64_t agent_cpu_clock(const struct guest_process *proc);
 /* Returns true if the guest is runnable, and has run for less than half of the time since the last sample. Samples are
  * at least 4 ms apart, and the result is false in between. */
 bool cpu_share_is_starved(struct agent *a, uint64_t now_ns);

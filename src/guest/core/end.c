@@ -20,7 +20,7 @@
  * the host itself has failed. */
 static void report_if_killed(struct agent *a)
 {
-	bool has_guest = a->link && a->state >= AGENT_READY && a->threads_n;
+	bool has_guest = a->link && a->state >= AGENT_READY && a->guest.threads_n;
 	struct err e = {0};
 
 	if (!has_guest || !ending_thread(main_tracee(a)->pid))
@@ -31,8 +31,9 @@ static void report_if_killed(struct agent *a)
 
 static void report_end(struct agent *a, int status, const char *text)
 {
-	struct wire_helper_ended m = {
-	    .pid = a->home_pid, .sentence = wire_str(text), .process = status ? HELPER_END_LOST : HELPER_END_HOME};
+	struct wire_helper_ended m = {.pid = a->guest.home_pid,
+				      .sentence = wire_str(text),
+				      .process = status ? HELPER_END_LOST : HELPER_END_HOME};
 	struct buf b;
 
 	if (a->daemon->fd < 0 || a->daemon->link_only)
@@ -51,7 +52,6 @@ void agent_end(struct agent *a, int status, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	a = agent_owner(a);
 	family_leave(a);
 	if (status)
 		report_if_killed(a);

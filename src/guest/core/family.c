@@ -304,11 +304,11 @@ void family_give_back(struct agent *a, int slot)
 	family_hand_on(a, slot, 0);
 }
 
-bool family_has_memory_alone(const struct agent *a)
+bool family_has_memory_alone(const struct guest_process *proc)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->fork.active) /* Home is creating the child. */
+	for (size_t i = 0; i < proc->threads_n; i++) {
+		if (proc->threads[i]->fork.active) /* Home is creating the child. */
 			return false;
 	}
-	return !a->young && !a->family->held && !a->family->shares;
+	return !proc->young && !proc->a->family->held && !proc->a->family->shares;
 }

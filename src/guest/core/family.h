@@ -19,6 +19,7 @@
 #define FAMILY_MAX 32 /* A family has at most this many agents on a host. The next child is forked at home. */
 
 struct agent;
+struct guest_process;
 struct loop_watch;
 
 /* The members lie in memory that all agents of the family share. */
@@ -55,7 +56,7 @@ struct agent_family {
 /* Creates the shared state, before the filter is installed. Returns 0 or -errno. */
 int family_prepare(struct agent *a);
 /* Returns true if no other process shares the guest's memory, or is about to get a copy of it. */
-bool family_has_memory_alone(const struct agent *a);
+bool family_has_memory_alone(const struct guest_process *proc);
 /* Counts an agent that is about to be forked. */
 void family_grow(struct agent *a);
 /* Frees the slot of an agent that is ending. */

@@ -72,7 +72,7 @@ uint64_t agent_link_extend(struct agent *a, uint64_t deadline_ns)
 	if (vouched <= a->link_heard_ns)
 		return deadline_ns;
 	if (a->link_end->logged_ns != a->link_heard_ns)
-		log_info("guest %d waits for its shepherd on %s, which stands still", a->home_pid, a->home);
+		log_info("guest %d waits for its shepherd on %s, which stands still", a->guest.home_pid, a->home);
 	a->link_end->logged_ns = a->link_heard_ns;
 	return MAX(deadline_ns, vouched + agent_link_current_timeout_ns(a));
 }
@@ -154,13 +154,12 @@ int agent_receive(struct agent *a, uint64_t deadline_ns, struct wire_header *h, 
 
 void agent_await_page(struct agent *a)
 {
-	struct agent *owner = agent_owner(a);
 	struct wire_header h;
 	const uint8_t *body;
 
 	do {
-		(void)!agent_receive(owner, wait_deadline(a), &h, &body);
-		owner->link_end->reader->message_while_waiting(owner, &h, body);
+		(void)!agent_receive(a, wait_deadline(a), &h, &body);
+		a->link_end->reader->message_while_waiting(a, &h, body);
 	} while (h.type != WIRE_PAGE_REPLY && h.type != WIRE_POSTCOPY_REPLY);
 }
 

@@ -37,9 +37,9 @@ struct actions *actions_new(const struct actions *of)
 	return v;
 }
 
-const struct sigframe_action *action_of(const struct agent *a, unsigned sig)
+const struct sigframe_action *action_of(const struct guest_process *proc, unsigned sig)
 {
-	return &a->actions->of[sig].action;
+	return &proc->actions->of[sig].action;
 }
 
 static int write_home(void *ctx, uint64_t addr, const void *p, size_t n)
@@ -66,14 +66,14 @@ static bool is_ignore(const struct sigframe_action *x)
 	return x->handler == (uintptr_t)SIG_IGN;
 }
 
-bool action_discards(const struct agent *a, unsigned sig)
+bool action_discards(const struct guest_process *proc, unsigned sig)
 {
-	return may_discard((int)sig, action_of(a, sig));
+	return may_discard((int)sig, action_of(proc, sig));
 }
 
-bool action_is_known(const struct agent *a, unsigned sig)
+bool action_is_known(const struct guest_process *proc, unsigned sig)
 {
-	return a->actions->of[sig].known;
+	return proc->actions->of[sig].known;
 }
 
 bool action_may_change(uint64_t sig)
@@ -81,27 +81,27 @@ bool action_may_change(uint64_t sig)
 	return sig != SIGKILL && sig != SIGSTOP;
 }
 
-bool action_can_wait(const struct agent *a, unsigned sig, const struct sigframe_action *x)
+bool action_can_wait(const struct guest_process *proc, unsigned sig, const struct sigframe_action *x)
 {
-	return action_may_change(sig) && action_is_known(a, sig) && is_ignore(x) == is_ignore(action_of(a, sig)) &&
-	       !(x->flags & ~ACTION_FLAGS_KEPT);
+	return action_may_change(sig) && action_is_known(proc, sig) &&
+	       is_ignore(x) == is_ignore(action_of(proc, sig)) && !(x->flags & ~ACTION_FLAGS_KEPT);
 }
 
-bool action_may_reset(const struct agent *a, unsigned sig)
+bool action_may_reset(const struct guest_process *proc, unsigned sig)
 {
-	return action_can_wait(a, sig, &(struct sigframe_action){0});
+	return action_can_wait(proc, sig, &(struct sigframe_action){0});
 }
 
-bool action_may_be_lent(const struct agent *a, unsigned sig)
+bool action_may_be_lent(const struct guest_process *proc, unsigned sig)
 {
-	return action_may_reset(a, sig) && !may_discard((int)sig, &(struct sigframe_action){0});
+	return action_may_reset(proc, sig) && !may_discard((int)sig, &(struct sigframe_action){0});
 }
 
-bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *action)
+bool action_note(struct guest_process *proc, unsigned sig, const struct sigframe_action *action)
 {
-	struct guest_action *known = &a->actions->of[sig];
+	struct guest_action *known = &proc->actions->of[sig];
 
-	if (!action_can_wait(a, sig, action))
+	if (!action_can_wait(proc, sig, action))
 		return false;
 	known->action = *action;
 	known->action.mask &= ~NEVER_BLOCKED;
@@ -109,14 +109,14 @@ bool action_note(struct agent *a, unsigned sig, const struct sigframe_action *ac
 	return true;
 }
 
-bool action_is_unchanged(const struct agent *a, unsigned sig, const struct sigframe_action *x)
+bool action_is_unchanged(const struct guest_process *proc, unsigned sig, const struct sigframe_action *x)
 {
-	return !memcmp(x, action_of(a, sig), sizeof(*x)) && action_may_change(sig) && !may_discard((int)sig, x);
+	return !memcmp(x, action_of(proc, sig), sizeof(*x)) && action_may_change(sig) && !may_discard((int)sig, x);
 }
 
 void action_note_call(struct guest_thread *g, unsigned sig, const struct sigframe_action *x, bool sets)
 {
-	struct guest_action *known = &g->a->actions->of[sig];
+	struct guest_action *known = &g->proc->actions->of[sig];
 
 	g->sets = sets;
 	if (sets)
@@ -134,7 +134,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 
 	if (g->call.is != SYSC_IS_SIGACTION || ret != 0 || g->call.args[0] < 1 || g->call.args[0] > SIGRTMAX)
 		return;
-	known = &g->a->actions->of[g->call.args[0]];
+	known = &g->proc->actions->of[g->call.args[0]];
 	known->known = false;
 	if (g->sets) {
 		known->action = g->action;
@@ -153,7 +153,7 @@ void action_replied(struct guest_thread *g, int64_t ret, const struct buf *answe
 
 int actions_told(struct agent *a, const uint8_t *body, size_t n)
 {
-	const struct agent_call *c = &a->threads[0]->call;
+	const struct agent_call *c = &a->guest.threads[0]->call;
 	struct wire_signal_action one;
 	struct wire_actions m;
 	int r = wire_actions_decode(&m, body, n);
@@ -165,19 +165,19 @@ int actions_told(struct agent *a, const uint8_t *body, size_t n)
 	while (wire_signal_action_next(&m.actions, &one)) {
 		if (one.signo < 1 || one.signo > SIGRTMAX)
 			return -EPROTO;
-		a->actions->of[one.signo].action = (struct sigframe_action){one.handler, one.flags, one.restorer,
-									    one.mask};
-		a->actions->of[one.signo].known = true;
+		a->guest.actions->of[one.signo].action = (struct sigframe_action){one.handler, one.flags, one.restorer,
+										  one.mask};
+		a->guest.actions->of[one.signo].known = true;
 	}
 	return 0;
 }
 
-void action_forget(struct agent *a, uint64_t sig)
+void action_forget(struct guest_process *proc, uint64_t sig)
 {
-	if (sig >= ARRAY_SIZE(a->actions->of))
+	if (sig >= ARRAY_SIZE(proc->actions->of))
 		return;
-	a->actions->of[sig].known = false;
-	a->actions->of[sig].change = ++changes;
+	proc->actions->of[sig].known = false;
+	proc->actions->of[sig].change = ++changes;
 }
 
 uint64_t actions_mark(void)
@@ -185,31 +185,31 @@ uint64_t actions_mark(void)
 	return changes;
 }
 
-void actions_forget_since(struct agent *a, uint64_t mark)
+void actions_forget_since(struct guest_process *proc, uint64_t mark)
 {
-	for (uint64_t sig = 0; sig < ARRAY_SIZE(a->actions->of); sig++) {
-		if (a->actions->of[sig].change > mark)
-			action_forget(a, sig);
+	for (uint64_t sig = 0; sig < ARRAY_SIZE(proc->actions->of); sig++) {
+		if (proc->actions->of[sig].change > mark)
+			action_forget(proc, sig);
 	}
 }
 
-void actions_forget(struct agent *a)
+void actions_forget(struct guest_process *proc)
 {
-	for (uint64_t sig = 0; sig < ARRAY_SIZE(a->actions->of); sig++)
-		action_forget(a, sig);
+	for (uint64_t sig = 0; sig < ARRAY_SIZE(proc->actions->of); sig++)
+		action_forget(proc, sig);
 }
 
-uint64_t action_last_change(const struct agent *a, unsigned sig)
+uint64_t action_last_change(const struct guest_process *proc, unsigned sig)
 {
-	return a->actions->of[sig].change;
+	return proc->actions->of[sig].change;
 }
 
-void action_learn(struct agent *a, uint64_t sig, uint64_t change, struct wire_bytes answer)
+void action_learn(struct guest_process *proc, uint64_t sig, uint64_t change, struct wire_bytes answer)
 {
 	struct sigframe_action old;
 	const struct sysc_memory mem = {nullptr, write_home, &old, nullptr};
 
-	if (sig < ARRAY_SIZE(a->actions->of) && a->actions->of[sig].change == change && answer.len &&
+	if (sig < ARRAY_SIZE(proc->actions->of) && proc->actions->of[sig].change == change && answer.len &&
 	    sysc_apply(answer.data, answer.len, &mem) == 0)
-		a->actions->of[sig] = (struct guest_action){.known = true, .change = change, .action = old};
+		proc->actions->of[sig] = (struct guest_action){.known = true, .change = change, .action = old};
 }

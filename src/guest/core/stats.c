@@ -172,7 +172,7 @@ void stats_untimed(const struct guest_thread *g)
 	bool quick = clock_mono_ns() - c->since_ns < 2 * s->untimed.trip_ns;
 	bool did_not_sleep = quick && (!sysc_waits(c->nr) || sysc_transfer(c->nr).reads);
 
-	if (g->a->threads_n == 1 || sysc_polls(c->nr, c->args) || did_not_sleep)
+	if (g->proc->threads_n == 1 || sysc_polls(c->nr, c->args) || did_not_sleep)
 		s->untimed.n++;
 }
 
@@ -339,10 +339,10 @@ uint64_t stats_call_us(struct agent *a, uint64_t timed_us)
 {
 	struct served *s = a->served;
 	uint64_t each = MAX(timed_us, TRIP_US), trip = TRIP_US + s->untimed.trip_ns / NSEC_PER_USEC;
-	uint64_t n = s->untimed.n - s->untimed.counted, all = a->seq - a->spins.calls - s->untimed.seq;
+	uint64_t n = s->untimed.n - s->untimed.counted, all = a->guest.seq - a->spins.calls - s->untimed.seq;
 
 	s->untimed.counted = s->untimed.n;
-	s->untimed.seq = a->seq - a->spins.calls;
+	s->untimed.seq = a->guest.seq - a->spins.calls;
 	return n && trip > each ? each + (trip - each) * n / MAX(all, n) : timed_us;
 }
 

@@ -11,40 +11,41 @@
 #include <string.h>
 #include <unistd.h>
 
-struct guest_thread *thread_add(struct agent *a, pid_t tid, pid_t pid)
+struct guest_thread *thread_add(struct guest_process *proc, pid_t tid, pid_t pid)
 {
-	struct guest_thread **v = reallocarray(a->threads, a->threads_n + 1, sizeof(struct guest_thread *));
+	struct guest_thread **v = reallocarray(proc->threads, proc->threads_n + 1, sizeof(struct guest_thread *));
 	struct guest_thread *g = calloc(1, sizeof(*g));
 
 	if (v)
-		a->threads = v;
+		proc->threads = v;
 	if (g)
 		g->image = calloc(1, sizeof(*g->image));
 	if (!v || !g || !g->image) {
 		free(g);
 		return nullptr;
 	}
-	g->a = a;
+	g->a = proc->a;
+	g->proc = proc;
 	g->image->tid = tid;
 	tracee_init(&g->t, pid);
-	a->threads[a->threads_n++] = g;
+	proc->threads[proc->threads_n++] = g;
 	return g;
 }
 
 struct guest_thread *thread_find(struct agent *a, pid_t pid)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->t.pid == pid)
-			return a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->t.pid == pid)
+			return a->guest.threads[i];
 	}
 	return nullptr;
 }
 
-struct guest_thread *thread_of_tid(struct agent *a, int64_t tid)
+struct guest_thread *thread_of_tid(struct guest_process *proc, int64_t tid)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->image->tid == tid)
-			return a->threads[i];
+	for (size_t i = 0; i < proc->threads_n; i++) {
+		if (proc->threads[i]->image->tid == tid)
+			return proc->threads[i];
 	}
 	return nullptr;
 }
@@ -62,13 +63,14 @@ void signals_release(struct guest_signal **list)
 void thread_remove(struct guest_thread *g)
 {
 	struct agent *a = g->a;
+	struct guest_process *proc = g->proc;
 	size_t i = 0;
 
-	while (i < a->threads_n && a->threads[i] != g)
+	while (i < proc->threads_n && proc->threads[i] != g)
 		i++;
-	assert(i < a->threads_n);
-	memmove(&a->threads[i], &a->threads[i + 1], (a->threads_n - i - 1) * sizeof(struct guest_thread *));
-	a->threads_n--;
+	assert(i < proc->threads_n);
+	memmove(&proc->threads[i], &proc->threads[i + 1], (proc->threads_n - i - 1) * sizeof(struct guest_thread *));
+	proc->threads_n--;
 	if (a->cloning == g) {
 		a->cloning = nullptr;
 		family_unlock_clone(a);
@@ -85,8 +87,8 @@ void thread_remove(struct guest_thread *g)
 
 bool threads_may_change(const struct agent *a, uint64_t seq, int fd, enum sysc_leaves least)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct agent_call *c = &a->guest.threads[i]->call;
 
 		if (c->phase == CALL_AT_HOME && c->seq != seq && sysc_leaves(c->nr, c->args, fd) >= least)
 			return true;
@@ -96,17 +98,17 @@ bool threads_may_change(const struct agent *a, uint64_t seq, int fd, enum sysc_l
 
 const struct guest_thread *threads_last_caller(const struct agent *a, uint64_t seq)
 {
-	for (size_t i = 0; seq == a->seq && i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == CALL_AT_HOME && a->threads[i]->call.seq == seq)
-			return a->threads[i];
+	for (size_t i = 0; seq == a->guest.seq && i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->call.phase == CALL_AT_HOME && a->guest.threads[i]->call.seq == seq)
+			return a->guest.threads[i];
 	}
 	return nullptr;
 }
 
 void threads_note_lease(struct agent *a)
 {
-	for (size_t i = 0; i < a->threads_n; i++)
-		a->threads[i]->call.met_lease = true;
+	for (size_t i = 0; i < a->guest.threads_n; i++)
+		a->guest.threads[i]->call.met_lease = true;
 }
 
 void agent_note_stop(struct guest_thread *g)
@@ -116,8 +118,8 @@ void agent_note_stop(struct guest_thread *g)
 
 void agent_interrupt_all(struct agent *a)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_EXITING)
 			(void)!tracee_interrupt(&g->t); /* If the thread has ended, waitpid() reports that. */

@@ -143,6 +143,7 @@ struct guest_fork {
 
 struct guest_thread {
 	struct agent *a;
+	struct guest_process *proc; /* This is the agent's guest, or a young child. */
 	struct tracee t;
 	struct image_thread *image; /* The thread owns this. Its tid is valid at home and in the guest's namespace. */
 	struct agent_call call;
@@ -232,19 +233,24 @@ static inline bool call_is_pending_map(const struct agent_call *c)
 	return c->phase == CALL_AT_HOME && c->is == SYSC_IS_MAP;
 }
 
+static inline struct tracee *process_tracee(const struct guest_process *proc)
+{
+	return &proc->threads[0]->t;
+}
+
 static inline struct tracee *main_tracee(struct agent *a)
 {
-	return &a->threads[0]->t;
+	return process_tracee(&a->guest);
 }
 
 /* Adds a thread. `tid` is its id at home, and `pid` its id in the agent's namespace. Returns null if memory is short.
  */
-struct guest_thread *thread_add(struct agent *a, pid_t tid, pid_t pid);
-/* Removes the thread from its agent's list and frees it. */
+struct guest_thread *thread_add(struct guest_process *proc, pid_t tid, pid_t pid);
+/* Removes the thread from its process's list and frees it. */
 void thread_remove(struct guest_thread *g);
 /* These functions find a thread by its id in the agent's namespace, or by its id at home. They may return null. */
 struct guest_thread *thread_find(struct agent *a, pid_t pid);
-struct guest_thread *thread_of_tid(struct agent *a, int64_t tid);
+struct guest_thread *thread_of_tid(struct guest_process *proc, int64_t tid);
 /* Frees a queue of signals. */
 void signals_release(struct guest_signal **list);
 

@@ -9,7 +9,7 @@
 
 struct guest_young *young_find(struct agent *a, pid_t pid)
 {
-	struct guest_young *y = a->young;
+	struct guest_young *y = a->guest.young;
 
 	while (y && young_thread(y)->t.pid != pid)
 		y = y->next;
@@ -18,7 +18,7 @@ struct guest_young *young_find(struct agent *a, pid_t pid)
 
 struct guest_young *young_of_home_pid(struct agent *a, int64_t pid)
 {
-	struct guest_young *y = a->young;
+	struct guest_young *y = a->guest.young;
 
 	while (y && y->fork.pid != pid)
 		y = y->next;
@@ -29,7 +29,7 @@ int young_encode_mask(const struct guest_young *y)
 {
 	struct wire_young_mask m = {.pid = y->fork.pid, .mask = y->mask};
 
-	return wire_young_mask_encode(&m, link_out(y->a->link));
+	return wire_young_mask_encode(&m, link_out(y->proc.a->link));
 }
 
 int young_request_agent(struct guest_young *y)
@@ -42,7 +42,7 @@ int young_request_agent(struct guest_young *y)
 		return 0;
 	y->phase = YOUNG_GROWS;
 	for (uint32_t sig = 1; sig <= (uint32_t)SIGRTMAX; sig++) {
-		const struct sigframe_action *x = action_of(y->a, sig);
+		const struct sigframe_action *x = action_of(&y->proc, sig);
 
 		if (y->owed >> (sig - 1) & 1)
 			owed[m.actions.count++] = (struct wire_signal_action){sig, x->handler, x->flags, x->restorer,
@@ -50,15 +50,14 @@ int young_request_agent(struct guest_young *y)
 	}
 	r = young_encode_mask(y);
 	if (r == 0)
-		r = wire_young_grows_encode(&m, link_out(y->a->link));
-	return r < 0 ? r : agent_send(y->a->maker);
+		r = wire_young_grows_encode(&m, link_out(y->proc.a->link));
+	return r < 0 ? r : agent_send(y->proc.a);
 }
 
-int young_needs_agent(struct agent *copy)
+int young_needs_agent(struct guest_process *proc)
 {
-	struct guest_young *y;
+	struct guest_young *y = young_of_home_pid(proc->a, proc->home_pid);
 
-	assert(copy->maker);
-	y = young_of_home_pid(copy->maker, copy->home_pid);
+	assert(process_is_young(proc));
 	return y ? young_request_agent(y) : 0;
 }

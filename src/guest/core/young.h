@@ -20,7 +20,8 @@ enum young_phase {
 
 struct guest_young {
 	struct guest_young *next;
-	struct agent *a; /* This copy is owned and has one thread. Its link, loop and listener are the maker's. */
+	struct guest_process proc; /* The process has one thread, and is served by its maker's agent. */
+	struct image_maps maps; /* proc.maps points here. */
 	struct guest_thread *lender; /* After vfork(), this thread waits until the child releases the memory. */
 	struct guest_fork fork;
 	unsigned calls, calls_seen, periods; /* on_age() in task/preexec.c uses these counters. */
@@ -37,13 +38,13 @@ struct guest_young {
 
 static inline struct guest_thread *young_thread(const struct guest_young *y)
 {
-	return y->a->threads[0];
+	return y->proc.threads[0];
 }
 
 /* Returns a process that is stopped for its agent to be forked, or null. */
 static inline struct guest_young *young_find_stopped(const struct agent *a)
 {
-	struct guest_young *y = a->young;
+	struct guest_young *y = a->guest.young;
 
 	while (y && y->phase != YOUNG_STOPPED)
 		y = y->next;
@@ -57,7 +58,7 @@ struct guest_young *young_of_home_pid(struct agent *a, int64_t pid);
 [[nodiscard]] int young_encode_mask(const struct guest_young *y);
 /* Asks home to give the process its own helpers, unless that has been asked before. */
 [[nodiscard]] int young_request_agent(struct guest_young *y);
-/* Makes the same request, given the young process's copy of the agent. */
-[[nodiscard]] int young_needs_agent(struct agent *copy);
+/* Makes the same request, given only the process's common part. */
+[[nodiscard]] int young_needs_agent(struct guest_process *proc);
 
 #endif

@@ -25,15 +25,20 @@ void agent_note_question(struct guest_thread *g)
 	g->effects = e->effects;
 }
 
+static int settle_shortcuts(struct guest_thread *g, const struct seccomp_notif *req)
+{
+	int r = cache_before_trip(g, req);
+
+	return r != 0 ? r : loans_before_trip(g->a, req);
+}
+
 /* Encodes all that must reach home before the call, and puts the call into CALL_AT_HOME. */
 static int prepare_trip(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
-	uint64_t seq = ++a->seq;
-	int r = cache_before_trip(g, req);
+	uint64_t seq = ++g->proc->seq;
+	int r = process_is_young(g->proc) ? 0 : settle_shortcuts(g, req);
 
-	if (r == 0)
-		r = loans_before_trip(a, req);
 	if (r < 0)
 		return r;
 	agent_note_question(g);
@@ -60,6 +65,7 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	struct agent *a = g->a;
 	struct wire_call m = {.nr = (uint16_t)req->data.nr, .tid = g->image->tid, .signals = g->signals_seen};
+	const struct buf *segments = &g->proc->segments;
 	bool around_fork;
 	int r = prepare_trip(g, req);
 
@@ -73,9 +79,9 @@ int agent_forward(struct guest_thread *g, const struct seccomp_notif *req)
 		if (m.args[0])
 			g->stack_is = STACK_SET;
 	}
-	m.segments = (struct wire_bytes){a->segments.len ? buf_head(&a->segments) : nullptr, a->segments.len};
+	m.segments = (struct wire_bytes){segments->len ? buf_head(segments) : nullptr, segments->len};
 	/* Around a fork, the child or its parent needs the processor on which the agent would poll for the reply. */
-	around_fork = a->maker || a->young || g->call.is == SYSC_IS_CLONE;
+	around_fork = process_is_young(g->proc) || a->guest.young || g->call.is == SYSC_IS_CLONE;
 	if (!around_fork)
 		loop_expect(a->loop, AGENT_REPLY_NS);
 	r = wire_call_encode(&m, link_out(a->link));

@@ -5,7 +5,7 @@
 
 #include "guest/core/threads.h"
 
-/* Sends the call home as CALL, with the buffers in a->segments. Returns 0 or -errno. */
+/* Sends the call home as CALL, with the buffers in g->proc->segments. Returns 0 or -errno. */
 [[nodiscard]] int agent_forward(struct guest_thread *g, const struct seccomp_notif *req);
 /* Sends a read or write home that is too long for a CALL. Returns as described in answer/answer.h. */
 [[nodiscard]] int agent_forward_long(struct guest_thread *g, const struct seccomp_notif *req);

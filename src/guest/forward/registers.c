@@ -64,7 +64,7 @@ static void settle_registers(struct guest_thread *g, struct regs *regs)
 		regs_enter_call(regs, g->reissue.nr, g->reissue.code);
 		return;
 	}
-	if ((g->a->freeze || g->a->maker) && is_cut_short(regs)) {
+	if ((g->a->freeze || process_is_young(g->proc)) && is_cut_short(regs)) {
 		REG_RESULT(regs) = (uint64_t)-ERESTARTNOINTR_;
 		return;
 	}
@@ -83,7 +83,7 @@ static void settle_registers(struct guest_thread *g, struct regs *regs)
 /* A trap leaves the thread after its instruction, which has to raise the trap again. */
 static void undo_trap(const struct guest_thread *g, struct regs *regs)
 {
-	const struct trap_code code = {agent_read_code, g->a, REG_IP(regs)};
+	const struct trap_code code = {agent_read_code, g->proc, REG_IP(regs)};
 
 	if (g->signal != SIGNAL_FAULT_HANDLED && g->t.stop == TRACEE_SIGNAL)
 		REG_IP(regs) -= trap_size_behind(&g->t.info, REG_FLAGS(regs), &code);
@@ -93,8 +93,8 @@ int registers_for_home(struct guest_thread *g, struct regs *regs)
 {
 	settle_registers(g, regs);
 	undo_trap(g, regs);
-	detours_hide(g->a, regs, loans_take_back_short);
-	return vdso_leave(&g->a->b.copy, g->a->b.head.vdso_end, main_tracee(g->a), regs);
+	detours_hide(g->proc, regs, loans_take_back_short);
+	return vdso_leave(&g->a->b.copy, g->a->b.head.vdso_end, process_tracee(g->proc), regs);
 }
 
 int agent_interrupted(struct guest_thread *g, struct regs *ret, int64_t *code)

@@ -171,7 +171,7 @@ static int ask_for(struct agent *a, struct channel *c, uint64_t bytes)
 /* A thread that sleeps beside others keeps none of them from computing. */
 static void note_hunger(const struct guest_thread *g, struct channel *c, bool sleeps)
 {
-	if (c->in.hungry_ns || (sleeps && g->a->threads_n > 1))
+	if (c->in.hungry_ns || (sleeps && g->proc->threads_n > 1))
 		return;
 	c->in.hungry_ns = clock_mono_ns();
 	c->in.spun_ns = g->a->spins.cpu_ns;
@@ -193,7 +193,7 @@ static int finish_message(struct agent *a, uint64_t at, unsigned flags)
 	const struct msghdr m = {.msg_flags = (int)(flags & MSG_CMSG_CLOEXEC)};
 	size_t from = offsetof(struct msghdr, msg_controllen), until = offsetof(struct msghdr, msg_flags) + sizeof(int);
 
-	return answer_write(a, (struct answer_out){at + from, (const uint8_t *)&m + from, until - from});
+	return answer_write(&a->guest, (struct answer_out){at + from, (const uint8_t *)&m + from, until - from});
 }
 
 static int copy_out(struct agent *a, const struct seccomp_notif *req, const struct channel *c, const struct exchange *x,
@@ -204,7 +204,7 @@ static int copy_out(struct agent *a, const struct seccomp_notif *req, const stru
 	for (uint64_t done = 0; r == 0 && done < bytes;) {
 		struct iovec here = ring_span(c, c->in.position + done, c->in.position + bytes);
 
-		r = answer_write(a, (struct answer_out){done, here.iov_base, here.iov_len, &x->places});
+		r = answer_write(&a->guest, (struct answer_out){done, here.iov_base, here.iov_len, &x->places});
 		done += here.iov_len;
 	}
 	return r < 0 || x->is.form != SYSC_MESSAGE ? r : finish_message(a, req->data.args[1], x->is.flags);
@@ -275,7 +275,7 @@ int channel_refuse(struct agent *a, const struct seccomp_notif *req, struct chan
 		channel_close_window(a, c);
 		show_rest(a, req, c);
 	}
-	return answer_value(a, req->id, error);
+	return answer_value(&a->guest, req->id, error);
 }
 
 int channel_tell_unread(struct guest_thread *g, const struct seccomp_notif *req, struct channel *c)
@@ -290,7 +290,7 @@ int channel_tell_unread(struct guest_thread *g, const struct seccomp_notif *req,
 		return await_bytes(g, req, c, most);
 	if (c->in.behind != BEHIND_NOTHING)
 		return CALL_PASSES;
-	return answer_give(g->a, req->id, &(struct answer){0, {req->data.args[2], &have, sizeof(have)}});
+	return answer_give(g->proc, req->id, &(struct answer){0, {req->data.args[2], &have, sizeof(have)}});
 }
 
 int channel_judge_input(struct guest_thread *g, struct channel *c, bool waits, uint32_t *ret_events)

@@ -197,8 +197,8 @@ static int write_now(struct guest_thread *g, const struct seccomp_notif *req, st
 	uint8_t *copy;
 	int r;
 
-	buf_clear(&a->segments);
-	copy = buf_reserve(&a->segments, bytes);
+	buf_clear(&a->guest.segments);
+	copy = buf_reserve(&a->guest.segments, bytes);
 	if (!copy || iovecs_get(a, &x->places, 0, copy, bytes) < 0)
 		return CALL_PASSES; /* home knows how much of it is written */
 	r = channel_put(a, c, (struct wire_bytes){copy, (uint32_t)bytes});
@@ -246,7 +246,7 @@ int channel_write(struct guest_thread *g, const struct seccomp_notif *req, struc
 	int r;
 
 	if (!bytes) /* unbuffered Python makes one for print(..., end="") */
-		return c->type == CHANNEL_PIPE ? answer_value(g->a, req->id, 0) : CALL_PASSES;
+		return c->type == CHANNEL_PIPE ? answer_value(g->proc, req->id, 0) : CALL_PASSES;
 	c->turn.streak = bytes <= SMALL && c->out.joins ? MIN(c->turn.streak + 1, OFTEN) : 0;
 	r = c->turn.streak == OFTEN ? windows_prepare(g, req) : 0;
 	if (r != 0)

@@ -33,7 +33,7 @@ static bool sends_only_bytes(struct agent *a, unsigned nr, const uint64_t args[6
 {
 	struct msghdr m;
 
-	return sysc_is(nr, args) == SYSC_IS_SEND_MESSAGE && agent_mem_read(a, args[1], &m, sizeof(m)) == 0 &&
+	return sysc_is(nr, args) == SYSC_IS_SEND_MESSAGE && agent_mem_read(&a->guest, args[1], &m, sizeof(m)) == 0 &&
 	       !m.msg_controllen;
 }
 
@@ -41,15 +41,15 @@ static unsigned events_of_call(struct agent *a, const struct channel *c, unsigne
 {
 	if (!loan_has_fd(&c->loan, (int)args[0]) && sends_only_bytes(a, nr, args))
 		return LOAN_AT_TRIP;
-	return loan_events_of_call(&c->loan, nr, args, a->threads_n == 1) |
+	return loan_events_of_call(&c->loan, nr, args, a->guest.threads_n == 1) |
 	       (waits_concern(a, c, nr, args) ? LOAN_AT_POSITION : 0);
 }
 
 static bool probes(const struct agent *a, uint64_t id)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->wait.id == id)
-			return a->threads[i]->wait.stage == WAIT_PROBES;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->wait.id == id)
+			return a->guest.threads[i]->wait.stage == WAIT_PROBES;
 	}
 	return false;
 }
@@ -69,14 +69,14 @@ int channel_sync(struct agent *a, struct loan *l, const struct seccomp_notif *re
 /* A call that has crossed the grant is still at home, as its reply comes later. */
 static bool is_contested(struct agent *a, const struct channel *c, uint64_t seq)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *x = &a->threads[i]->call;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct agent_call *x = &a->guest.threads[i]->call;
 
 		if (x->phase == CALL_AT_HOME && x->seq != seq &&
 		    loan_ends_at(LOAN_CHANNEL, events_of_call(a, c, x->nr, x->args)))
 			return true;
 	}
-	return a->young;
+	return a->guest.young;
 }
 
 static bool read_grant(struct channel *c, const struct loan_grant *m)
@@ -139,7 +139,7 @@ int channel_take(struct agent *a, const struct loan_grant *m)
 			free_channel(a, c);
 		return r;
 	}
-	c->seq = a->seq;
+	c->seq = a->guest.seq;
 	entries_note_edge(c, POLLIN | POLLOUT);
 	a->loans_due = true; /* a wait that is held may have it in its list */
 	return channel_tell(a, c, 0, 0);
@@ -188,7 +188,7 @@ static bool read_buffers(struct agent *a, const struct seccomp_notif *req, struc
 
 	if (x->is.form != SYSC_MESSAGE)
 		return iovecs_of(a, req->data.args, x->is.form == SYSC_VECTOR, &x->places);
-	return agent_mem_read(a, req->data.args[1], &m, sizeof(m)) == 0 && !m.msg_name &&
+	return agent_mem_read(&a->guest, req->data.args[1], &m, sizeof(m)) == 0 && !m.msg_name &&
 	       (x->is.reads || !m.msg_controllen) &&
 	       iovecs_of(a, (const __u64[6]){0, (uintptr_t)m.msg_iov, m.msg_iovlen}, true, &x->places);
 }

@@ -19,15 +19,15 @@ static bool fill_places(struct agent *a, const struct places *p, enum device_giv
 	size_t most = MIN(p->bytes, PIECE);
 	uint8_t *piece;
 
-	buf_clear(&a->segments);
-	piece = buf_reserve(&a->segments, most);
+	buf_clear(&a->guest.segments);
+	piece = buf_reserve(&a->guest.segments, most);
 	if (!piece)
 		return false;
 	memset(piece, 0, most);
 	for (uint64_t done = 0, n; done < p->bytes; done += n) {
 		n = MIN(p->bytes - done, most);
 		if ((gives == DEVICE_GIVES_RANDOM && getrandom(piece, n, GRND_NONBLOCK) != (ssize_t)n) ||
-		    answer_write(a, (struct answer_out){done, piece, n, p}) < 0)
+		    answer_write(&a->guest, (struct answer_out){done, piece, n, p}) < 0)
 			return false;
 	}
 	return true;
@@ -51,5 +51,5 @@ int devices_serve(struct guest_thread *g, const struct seccomp_notif *req, struc
 		p.bytes = 0;
 	if (t->reads && p.bytes && (p.bytes > READ_MOST || !fill_places(a, &p, d->gives)))
 		return 0;
-	return answer_value(a, req->id, (int64_t)p.bytes);
+	return answer_value(&a->guest, req->id, (int64_t)p.bytes);
 }

@@ -146,7 +146,7 @@ static ssize_t read_piece(int fd, void *to, size_t size, off_t at)
 static int read_position(const struct agent *a, int fd, uint64_t *ret)
 {
 	char path[40], text[512];
-	off_t at = a->threads_n == 1 ? lseek(fd, 0, SEEK_CUR) : -1;
+	off_t at = a->guest.threads_n == 1 ? lseek(fd, 0, SEEK_CUR) : -1;
 	uint64_t until = 0;
 	ssize_t n;
 
@@ -245,7 +245,7 @@ static void lose_content(struct agent *a, int error)
 {
 	if (wire_guest_died_encode(&(struct wire_guest_died){.status = error}, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, 1, "guest %d is lost with its temporary file in " DIRECT_TEMPORARY_DIR ": %s", a->home_pid,
+	agent_end(a, 1, "guest %d is lost with its temporary file in " DIRECT_TEMPORARY_DIR ": %s", a->guest.home_pid,
 		  strerror(-error));
 }
 
@@ -297,7 +297,7 @@ int direct_send_back_due(struct agent *a, uint64_t id)
 		if (f->loan.state == LOAN_RECALLED)
 			r = direct_send_back(a, f, LOAN_USED, id);
 	}
-	a->loans_due |= all->closing && a->threads_n > 1; /* for the calls that were held */
+	a->loans_due |= all->closing && a->guest.threads_n > 1; /* for the calls that were held */
 	all->closing = false;
 	direct_set_gate(a);
 	return r;
@@ -316,8 +316,8 @@ bool direct_close_gate(struct agent *a, const struct guest_thread *caller)
 
 	a->loans->direct->closing = true;
 	direct_set_gate(a);
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g == caller || !may_be_in_file(g))
 			continue;
@@ -355,8 +355,8 @@ int loans_go_on(struct agent *a)
 
 	if (!a->loans->direct || !a->loans->direct->closing || !direct_close_gate(a, nullptr))
 		return 0;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct guest_thread *g = a->guest.threads[i];
 
 		if (g->call.phase == CALL_NEEDS_TURN) {
 			r = direct_send_back_due(a, g->held.id);
@@ -411,12 +411,11 @@ bool direct_look_soon(struct agent *a)
 /* A process that home may have given up must not go on writing. */
 void loans_mind_term(struct agent *a)
 {
-	struct agent *all = a->maker ? a->maker : a;
 	struct direct_file *f;
 
-	for (size_t i = 0; (f = direct_next(all, &i)) && !term_lasts(all);) {
+	for (size_t i = 0; (f = direct_next(a, &i)) && !term_lasts(a);) {
 		if (loan_ends_at(f->loan.kind, LOAN_AT_TERM))
-			direct_make_due(all, f);
+			direct_make_due(a, f);
 	}
 }
 
@@ -453,8 +452,9 @@ void loans_end(struct agent *a)
 	if (!loan_count(&a->loans->table, LOANS_OF(LOAN_DIRECT)))
 		return;
 	(void)kill(main_tracee(a)->pid, SIGKILL);
-	for (size_t i = a->threads_n; i-- > 0;) { /* the main thread's end is told last */
-		while (a->threads[i]->t.stop != TRACEE_ENDED && tracee_wait(&a->threads[i]->t, deadline) == 0)
+	for (size_t i = a->guest.threads_n; i-- > 0;) { /* the main thread's end is told last */
+		while (a->guest.threads[i]->t.stop != TRACEE_ENDED &&
+		       tracee_wait(&a->guest.threads[i]->t, deadline) == 0)
 			;
 	}
 	for (size_t i = 0; (f = direct_next(a, &i));) {

@@ -70,7 +70,7 @@ bool direct_needs_home(const struct agent *a, const struct direct_file *f, unsig
 	bool apart = f->kind == DIRECT_LOOSE || f->kind == DIRECT_TEMPORARY; /* home has not the same content */
 	enum sysc_meaning is = sysc_is(nr, args);
 
-	if (loan_ends_at(f->loan.kind, loan_events_of_call(&f->loan, nr, args, a->threads_n == 1)))
+	if (loan_ends_at(f->loan.kind, loan_events_of_call(&f->loan, nr, args, a->guest.threads_n == 1)))
 		return true;
 	if (is == SYSC_IS_EXIT_THREAD)
 		return f->kind != DIRECT_TEMPORARY && f->writes;
@@ -93,14 +93,14 @@ static uint64_t attributes_at(struct agent *a, const struct seccomp_notif *req)
 	char first = '\0';
 
 	if (q.asks != SYSC_ASKS_STAT || q.flags != AT_EMPTY_PATH ||
-	    (q.path && agent_mem_read(a, q.path, &first, 1) < 0))
+	    (q.path && agent_mem_read(&a->guest, q.path, &first, 1) < 0))
 		return 0;
 	return first ? 0 : q.out;
 }
 
 static int answer_call(struct agent *a, uint64_t id, int64_t ret)
 {
-	return answer_give(a, id, &(struct answer){.ret = ret, .from = ANSWER_OF_DIRECT_FILE});
+	return answer_give(&a->guest, id, &(struct answer){.ret = ret, .from = ANSWER_OF_DIRECT_FILE});
 }
 
 /* As the stub does, and for its reason. We hear nobody else meanwhile, hence the bound. */
@@ -113,12 +113,12 @@ static void fetch_buffers(struct agent *a, unsigned nr, const uint64_t args[6])
 	if ((!t.writes && !(t.reads && a->postcopy->watch)) || n > ARRAY_SIZE(parts))
 		return;
 	parts[0] = (struct iovec){(void *)args[1], args[2]};
-	if (t.vector && agent_mem_read(a, args[1], parts, n * sizeof(*parts)) < 0)
+	if (t.vector && agent_mem_read(&a->guest, args[1], parts, n * sizeof(*parts)) < 0)
 		return;
 	for (size_t i = 0; i < n && left; i++) {
 		size_t bytes = MIN(parts[i].iov_len, left);
 
-		agent_mem_fetch(a, (uintptr_t)parts[i].iov_base, bytes);
+		agent_mem_fetch(&a->guest, (uintptr_t)parts[i].iov_base, bytes);
 		left -= bytes;
 	}
 }
@@ -127,7 +127,7 @@ static void fetch_buffers(struct agent *a, unsigned nr, const uint64_t args[6])
 static int let_through(struct agent *a, const struct seccomp_notif *req)
 {
 	fetch_buffers(a, (unsigned)req->data.nr, (const uint64_t *)req->data.args);
-	return answer_by_kernel(a, req->id);
+	return answer_by_kernel(&a->guest, req->id);
 }
 
 static bool has_room(const struct direct_file *f, unsigned nr, const uint64_t args[6])
@@ -144,7 +144,7 @@ static int serve_transfer(struct agent *a, const struct seccomp_notif *req, cons
 {
 	unsigned nr = (unsigned)req->data.nr;
 
-	if (!a->young && !a->family->held) /* young processes have our list, and a child of vfork() the code */
+	if (!a->guest.young && !a->family->held) /* young processes have our list, and a child of vfork() the code */
 		(void)detour_add(a, req->data.instruction_pointer, nr);
 	if (call_is(req) == SYSC_IS_ISATTY)
 		return answer_call(a, req->id, -ENOTTY);
@@ -175,9 +175,10 @@ int direct_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	if (is_asked(f, req))
 		return let_through(a, req);
 	/* A network file system may wait with the attributes for another thread, which waits for a page. */
-	to = f->kind == DIRECT_TEMPORARY || a->threads_n == 1 ? attributes_at(a, req) : 0;
+	to = f->kind == DIRECT_TEMPORARY || a->guest.threads_n == 1 ? attributes_at(a, req) : 0;
 	if (to && direct_attributes(a, f, &st) == 0)
-		return answer_give(a, req->id, &(struct answer){0, {to, &st, sizeof(st)}, ANSWER_OF_DIRECT_FILE});
+		return answer_give(&a->guest, req->id,
+				   &(struct answer){0, {to, &st, sizeof(st)}, ANSWER_OF_DIRECT_FILE});
 	if (call_is(req) != SYSC_IS_CLOSE || f->loan.fds_n > 1)
 		return 0;
 	/* A thread that uses it just now cannot rely on anything. Home might refuse the call, and has no content. */

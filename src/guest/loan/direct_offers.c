@@ -33,8 +33,8 @@ static const struct guest_thread *find_caller(const struct agent *a, const struc
 {
 	const struct guest_thread *caller = nullptr;
 
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct guest_thread *g = a->guest.threads[i];
 		const struct agent_call *c = &g->call;
 
 		if (c->phase == CALL_AT_HOME && c->seq == f->seq)
@@ -101,7 +101,7 @@ static void pause_opens(struct agent *a)
 	all->again_ns = clock_mono_ns() + all->pause_ns;
 	(void)close(take_fd(&all->opener));
 	log_some(LOG_INFO_, "guest %d gets no new direct files for %u s: an open on this node has taken too long",
-		 a->home_pid, (unsigned)(all->pause_ns / NSEC_PER_SEC));
+		 a->guest.home_pid, (unsigned)(all->pause_ns / NSEC_PER_SEC));
 }
 
 /* The file, or -errno. */
@@ -121,7 +121,7 @@ static int open_file(struct agent *a, const struct loan_tags *t)
 	if (fd != -ECONNRESET)
 		return fd;
 	log_some(LOG_INFO_, "guest %d gets no direct files: its user has no opener on this node, or that has ended",
-		 a->home_pid);
+		 a->guest.home_pid);
 	all->no_opener = true;
 	if (all->opener >= 0)
 		(void)close(take_fd(&all->opener));
@@ -136,8 +136,8 @@ static void tell_no_temporary(struct agent *a, int error)
 						: strerror(-error);
 
 	if (!a->loans->direct->told_no_temporary && !a->loans->direct->no_opener)
-		log_some(LOG_INFO_, "guest %d cannot keep temporary files in " DIRECT_TEMPORARY_DIR ": %s", a->home_pid,
-			 why);
+		log_some(LOG_INFO_, "guest %d cannot keep temporary files in " DIRECT_TEMPORARY_DIR ": %s",
+			 a->guest.home_pid, why);
 	a->loans->direct->told_no_temporary = true;
 }
 
@@ -188,7 +188,7 @@ int direct_take(struct agent *a, const struct loan_grant *m)
 		return LOAN_NOT_NOW;
 	f->own = open_file(a, &m->tags);
 	if (f->own < 0) {
-		log_debug("guest %d uses descriptor %d by way of its home: %s", a->home_pid, f->loan.fd,
+		log_debug("guest %d uses descriptor %d by way of its home: %s", a->guest.home_pid, f->loan.fd,
 			  strerror(-f->own));
 		if (f->kind == DIRECT_TEMPORARY)
 			tell_no_temporary(a, f->own);

@@ -32,7 +32,7 @@ static uint64_t bytes_asked(struct agent *a, bool vector, const uint64_t args[6]
 
 	if (!vector)
 		return args[2];
-	if (args[2] > ARRAY_SIZE(parts) || agent_mem_read(a, args[1], parts, args[2] * sizeof(*parts)) < 0)
+	if (args[2] > ARRAY_SIZE(parts) || agent_mem_read(&a->guest, args[1], parts, args[2] * sizeof(*parts)) < 0)
 		return 0;
 	for (size_t i = 0; i < args[2]; i++)
 		sum += parts[i].iov_len;
@@ -42,10 +42,10 @@ static uint64_t bytes_asked(struct agent *a, bool vector, const uint64_t args[6]
 /* A network file system may wait with the size for another thread, which waits for a page. */
 static bool may_be_end(const struct agent *a, const struct direct_file *f, off_t at)
 {
-	bool others_write = f->kind != DIRECT_TEMPORARY || a->threads_n > 1;
+	bool others_write = f->kind != DIRECT_TEMPORARY || a->guest.threads_n > 1;
 	struct stat st;
 
-	if (a->threads_n > 1 && f->kind != DIRECT_TEMPORARY && f->kind != DIRECT_LOCAL)
+	if (a->guest.threads_n > 1 && f->kind != DIRECT_TEMPORARY && f->kind != DIRECT_LOCAL)
 		return true;
 	if (fstat(f->own, &st) < 0)
 		return false;
@@ -57,11 +57,11 @@ static bool may_be_end(const struct agent *a, const struct direct_file *f, off_t
 bool loans_take_back_short(struct agent *a, unsigned nr, const uint64_t args[6], uint64_t done)
 {
 	const struct sysc_transfer t = sysc_transfer(nr);
-	struct direct_file *f = a->maker ? nullptr : direct_by_number(a, (int)args[0]);
+	struct direct_file *f = direct_by_number(a, (int)args[0]);
 
 	if (!f || !(t.reads || t.writes) || !done || done >= CALL_MOST || done >= bytes_asked(a, t.vector, args))
 		return false;
-	if ((!t.at && a->threads_n > 1) || (t.writes && (f->flags & O_APPEND)))
+	if ((!t.at && a->guest.threads_n > 1) || (t.writes && (f->flags & O_APPEND)))
 		return false;
 	if (t.reads && may_be_end(a, f, t.at ? (off_t)(args[3] + done) : lseek(f->own, 0, SEEK_CUR)))
 		return false;

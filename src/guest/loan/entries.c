@@ -47,8 +47,8 @@ static bool may_join(struct agent *a, const struct channel *c, int set)
 {
 	const struct channel joined = {.entries = {{.set = set}}, .entries_n = 1};
 
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *x = &a->threads[i]->call;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct agent_call *x = &a->guest.threads[i]->call;
 
 		if (x->phase == CALL_AT_HOME && waits_concern(a, &joined, x->nr, x->args))
 			return false;
@@ -71,9 +71,9 @@ int entries_control(struct guest_thread *g, const struct seccomp_notif *req)
 	if (op == EPOLL_CTL_DEL) {
 		c->entries[i] = c->entries[--c->entries_n];
 		c->edges[i] = c->edges[c->entries_n];
-		return answer_value(g->a, req->id, 0);
+		return answer_value(g->proc, req->id, 0);
 	}
-	if ((op != EPOLL_CTL_ADD && op != EPOLL_CTL_MOD) || agent_mem_read(g->a, args[3], &e, sizeof(e)) < 0 ||
+	if ((op != EPOLL_CTL_ADD && op != EPOLL_CTL_MOD) || agent_mem_read(g->proc, args[3], &e, sizeof(e)) < 0 ||
 	    (e.events & ~(uint32_t)KNOWN))
 		return CALL_PASSES;
 	c->entries[i] = (struct channel_entry){set, fd, e.events, .data = e.data.u64};
@@ -81,7 +81,7 @@ int entries_control(struct guest_thread *g, const struct seccomp_notif *req)
 	c->entries_n += op == EPOLL_CTL_ADD;
 	c->served++;
 	g->a->loans_due = true; /* another thread may wait on the set */
-	return answer_value(g->a, req->id, 0);
+	return answer_value(g->proc, req->id, 0);
 }
 
 /* ---- epoll_wait() ---------------------------------------------------------------------------------------------- */
@@ -143,5 +143,5 @@ int entries_report(struct guest_thread *g, int set, uint64_t to, size_t most, ui
 			c->served++;
 		}
 	}
-	return answer_write(g->a, (struct answer_out){to, events, n * sizeof(*events)}) < 0 ? -EFAULT : (int)n;
+	return answer_write(g->proc, (struct answer_out){to, events, n * sizeof(*events)}) < 0 ? -EFAULT : (int)n;
 }

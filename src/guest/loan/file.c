@@ -182,7 +182,7 @@ static int serve_close(struct guest_thread *g, const struct seccomp_notif *req, 
 	r = writes_flush(a);
 	if (r == 0)
 		r = loan_put_return(link_out(a->link), id, LOAN_CLOSED, nullptr);
-	return r < 0 ? r : answer_value(a, req->id, 0);
+	return r < 0 ? r : answer_value(&a->guest, req->id, 0);
 }
 
 static int serve_leased(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f,
@@ -269,8 +269,8 @@ int file_serve(struct guest_thread *g, const struct seccomp_notif *req, struct l
 
 bool lent_has_written_since(const struct agent *a, uint64_t seq)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct agent_call *c = &a->guest.threads[i]->call;
 
 		if (c->phase == CALL_AT_HOME && c->seq == seq)
 			return a->loans->wrote_ns >= c->since_ns;
@@ -322,7 +322,7 @@ static int redeem_ticket(struct agent *a, struct wire_bytes given, uint64_t *ret
 	memcpy(&ticket, given.data, sizeof(ticket));
 	fd = ticket_redeem(&ticket, clock_mono_ns() + TICKET_NS);
 	if (fd < 0) {
-		log_some(LOG_INFO_, "guest %d reads a file of this node by way of its home: %s", a->home_pid,
+		log_some(LOG_INFO_, "guest %d reads a file of this node by way of its home: %s", a->guest.home_pid,
 			 strerror(-fd));
 		return fd;
 	}

@@ -32,8 +32,8 @@
 void opens_note(const struct agent *a, struct guest_file *f, uint64_t seq)
 {
 	f->touched = true; /* unless it is new */
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct agent_call *c = &a->guest.threads[i]->call;
 		uint64_t flags;
 
 		if (c->phase != CALL_AT_HOME || c->seq != seq || !sysc_opens(c->nr, c->args, &flags))
@@ -64,7 +64,7 @@ static int set_cloexec(struct agent *a, const struct seccomp_notif *req, struct 
 	int r = f->cloexec ? 0 : wire_loan_sync_encode(&m, link_out(a->link));
 
 	f->cloexec = true;
-	return r < 0 ? r : answer_value(a, req->id, 0);
+	return r < 0 ? r : answer_value(&a->guest, req->id, 0);
 }
 
 static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, enum sysc_meaning is)
@@ -72,9 +72,9 @@ static int serve_flags(struct agent *a, const struct seccomp_notif *req, struct 
 	if (!f->flags || f->touched) /* ioctl(FIONBIO) and F_SETFD need not take the file home */
 		return CALL_PASSES;
 	if (is == SYSC_IS_GET_FLAGS)
-		return answer_value(a, req->id, f->flags);
+		return answer_value(&a->guest, req->id, f->flags);
 	if (is == SYSC_IS_GET_CLOEXEC)
-		return answer_value(a, req->id, f->cloexec ? FD_CLOEXEC : 0);
+		return answer_value(&a->guest, req->id, f->cloexec ? FD_CLOEXEC : 0);
 	return is == SYSC_IS_CLOEXEC_ON || req->data.args[2] == FD_CLOEXEC ? set_cloexec(a, req, f) : CALL_PASSES;
 }
 
@@ -87,12 +87,12 @@ static int serve_seek(struct agent *a, const struct seccomp_notif *req, struct g
 	if (f->trial != FILE_OFTEN || req->data.args[1])
 		return 0;
 	if (whence == SEEK_CUR)
-		return answer_value(a, req->id, (int64_t)f->position);
+		return answer_value(&a->guest, req->id, (int64_t)f->position);
 	if (whence != SEEK_END || !cache_size_of(a, f->loan.fd, &size) || size > AT_MOST)
 		return 0;
 	r = positions_set(a, f, size);
 	if (r == 0)
-		r = answer_value(a, req->id, (int64_t)size);
+		r = answer_value(&a->guest, req->id, (int64_t)size);
 	writes_send_soon(a);
 	return r;
 }
@@ -104,7 +104,8 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 
 	switch (call_is(req)) {
 	case SYSC_IS_ISATTY:
-		return leased ? reads_answer(a, req, f, f->position, -ENOTTY) : answer_value(a, req->id, -ENOTTY);
+		return leased ? reads_answer(a, req, f, f->position, -ENOTTY)
+			      : answer_value(&a->guest, req->id, -ENOTTY);
 	case SYSC_IS_GET_FLAGS:
 	case SYSC_IS_GET_CLOEXEC:
 	case SYSC_IS_SET_CLOEXEC:
@@ -113,8 +114,9 @@ int opens_serve(struct agent *a, const struct seccomp_notif *req, struct guest_f
 	case SYSC_IS_SEEK:
 		return serve_seek(a, req, f);
 	case SYSC_IS_ADVISE: /* content comes ahead anyway */
-		return leased && !args[1] && !args[2] && args[3] == POSIX_FADV_SEQUENTIAL ? answer_value(a, req->id, 0)
-											  : CALL_PASSES;
+		return leased && !args[1] && !args[2] && args[3] == POSIX_FADV_SEQUENTIAL
+			   ? answer_value(&a->guest, req->id, 0)
+			   : CALL_PASSES;
 	default:
 		return CALL_PASSES;
 	}

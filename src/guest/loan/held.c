@@ -72,7 +72,7 @@ int held_on(struct guest_thread *g, const struct seccomp_notif *req, int64_t cod
 
 int held_for_answer(struct guest_thread *g, const struct seccomp_notif *req)
 {
-	g->wait.asked_ns = g->a->threads_n == 1 || !g->wait.code ? clock_mono_ns() : 0;
+	g->wait.asked_ns = g->proc->threads_n == 1 || !g->wait.code ? clock_mono_ns() : 0;
 	return held_on(g, req, 0, FOR_EVER);
 }
 
@@ -82,5 +82,5 @@ int held_answer(struct guest_thread *g, const struct seccomp_notif *req, int64_t
 		(void)agent_send(g->a);
 	if (spins_note_here(g, polls, MAX(ret, 0)))
 		stats_spins(g->a);
-	return answer_value(g->a, req->id, ret);
+	return answer_value(g->proc, req->id, ret);
 }

@@ -91,7 +91,7 @@ static int settle_loans(struct agent *a, unsigned which, const struct seccomp_no
 
 	for (size_t i = 0; r == 0 && (l = loan_next(&a->loans->table, which, &i));) {
 		unsigned events = req ? loan_events_of_call(l, (unsigned)req->data.nr, call_args(req),
-							    a->threads_n == 1)
+							    a->guest.threads_n == 1)
 				      : LOAN_AT_TRIP;
 
 		r = kinds[l->kind].sync ? kinds[l->kind].sync(a, l, req, &events) : 0;
@@ -105,11 +105,8 @@ static int settle_loans(struct agent *a, unsigned which, const struct seccomp_no
 int loans_before_trip(struct agent *a, const struct seccomp_notif *req)
 {
 	struct loans *all = a->loans;
-	int r;
+	int r = writes_flush(a);
 
-	if (a->maker)
-		return 0;
-	r = writes_flush(a);
 	if (r == 0)
 		r = channels_before_effect(a, nullptr);
 	if (r == 0)
@@ -120,15 +117,13 @@ int loans_before_trip(struct agent *a, const struct seccomp_notif *req)
 	all->locks |= req && call_is(req) == SYSC_IS_LOCK;
 	/* A child may have what home has opened, but not told yet. */
 	if (req && sysc_leaves((unsigned)req->data.nr, call_args(req), -1) == SYSC_LEAVES_NOTHING)
-		all->spread = a->seq;
+		all->spread = a->guest.seq;
 	return r;
 }
 
 int64_t loans_replied(struct guest_thread *g, const struct wire_reply *m)
 {
 	term_note_answer(g->a, g->call.since_boot_ns, m->home_mono_ns);
-	if (g->a->maker)
-		return m->ret;
 	reads_note_reply(g->a);
 	waits_note_reply(g, m->ret);
 	if (channels_before_effect(g->a, nullptr) < 0) /* another thread may have written meanwhile */
@@ -185,8 +180,6 @@ int loans_event(struct agent *a, enum loans_event event)
 {
 	int r = 0;
 
-	if (a->maker)
-		return 0;
 	switch (event) {
 	case LOANS_HEARD:
 		lent_before_message(a);

@@ -148,7 +148,7 @@ int long_refused(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_long_refused m;
 	const struct long_call *c = wire_long_refused_decode(&m, body, n) < 0 ? nullptr : call_of(a, m.seq);
-	struct guest_thread *g = c ? thread_of_tid(a, c->tid) : nullptr;
+	struct guest_thread *g = c ? thread_of_tid(&a->guest, c->tid) : nullptr;
 	int r;
 
 	if (!g)
@@ -175,8 +175,8 @@ int long_asked(struct agent *a, const uint8_t *body, size_t n)
 		return -EPROTO;
 	/* Not straight into the link's buffer: a page that is missing is asked for by that. */
 	bytes = (uint32_t)MIN(c->places.bytes - c->done, LONG_PART_BYTES);
-	buf_clear(&a->segments);
-	to = buf_reserve(&a->segments, bytes);
+	buf_clear(&a->guest.segments);
+	to = buf_reserve(&a->guest.segments, bytes);
 	part.seq = c->seq;
 	if (to && iovecs_get(a, &c->places, c->done, to, bytes) == 0)
 		part.content = (struct wire_bytes){to, bytes};
@@ -194,12 +194,12 @@ int long_part(struct agent *a, const uint8_t *body, size_t n)
 	if (!c || c->writes || m.content.len > c->places.bytes - c->done)
 		return -EPROTO;
 	/* Writing may have to fetch pages first, and they overwrite the link's buffer. */
-	buf_clear(&a->segments);
-	r = buf_append(&a->segments, m.content.data, m.content.len);
+	buf_clear(&a->guest.segments);
+	r = buf_append(&a->guest.segments, m.content.data, m.content.len);
 	if (r < 0)
 		return r;
-	c->failed = c->failed || answer_write(a, (struct answer_out){c->done, buf_head(&a->segments), m.content.len,
-								     &c->places}) < 0;
+	c->failed = c->failed || answer_write(&a->guest, (struct answer_out){c->done, buf_head(&a->guest.segments),
+									     m.content.len, &c->places}) < 0;
 	c->done += m.content.len;
 	return ask_ahead(a, c);
 }

@@ -125,7 +125,7 @@ int positions_seek(struct agent *a, const struct seccomp_notif *req, struct gues
 		return r;
 	if (between_writes)
 		writes_begin(a, req, &f->loan);
-	r = answer_error(answer_value(a, req->id, (int64_t)to));
+	r = answer_error(answer_value(&a->guest, req->id, (int64_t)to));
 	writes_send_soon(a);
 	return r < 0 ? r : 1;
 }

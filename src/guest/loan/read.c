@@ -202,7 +202,7 @@ static int copy_content(struct agent *a, const struct content *c, const struct p
 {
 	while (*done < want && from + *done >= c->begin && from + *done < c->end) {
 		struct iovec here = content_span(c, from + *done, MIN(from + want, c->end));
-		int r = answer_write(a, (struct answer_out){*done, here.iov_base, here.iov_len, p});
+		int r = answer_write(&a->guest, (struct answer_out){*done, here.iov_base, here.iov_len, p});
 
 		if (r < 0)
 			return r;
@@ -213,9 +213,9 @@ static int copy_content(struct agent *a, const struct content *c, const struct p
 
 static bool any_reads(const struct agent *a, const struct guest_file *f)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == CALL_NEEDS_CONTENT &&
-		    (int)a->threads[i]->held.data.args[0] == f->loan.fd)
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->call.phase == CALL_NEEDS_CONTENT &&
+		    (int)a->guest.threads[i]->held.data.args[0] == f->loan.fd)
 			return true;
 	}
 	return false;
@@ -224,8 +224,8 @@ static bool any_reads(const struct agent *a, const struct guest_file *f)
 /* The rest of such a read comes from the same position. */
 static bool is_half_read(const struct agent *a, const struct guest_file *f)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		const struct guest_thread *g = a->guest.threads[i];
 		const uint64_t *args = (const uint64_t *)g->held.data.args;
 
 		if (g->call.phase == CALL_NEEDS_CONTENT && (int)args[0] == f->loan.fd &&
@@ -254,7 +254,7 @@ static void begin_reading(struct agent *a, const struct seccomp_notif *req, stru
 int reads_answer(struct agent *a, const struct seccomp_notif *req, struct guest_file *f, uint64_t at, int64_t ret)
 {
 	begin_reading(a, req, f, at);
-	return answer_value(a, req->id, ret);
+	return answer_value(&a->guest, req->id, ret);
 }
 
 /* Has what a pread() wants been asked for, or is it worth that? */
@@ -296,7 +296,7 @@ static int serve_look_ahead(struct agent *a, const struct seccomp_notif *req, st
 	f->read_to = from + want;
 	if (copy_content(a, &f->content, p, from, want, &done) < 0 || done < want)
 		return 0;
-	return answer_value(a, req->id, (int64_t)done);
+	return answer_value(&a->guest, req->id, (int64_t)done);
 }
 
 /* Home reads ahead without a trace, and sets the access time when it hears of the guest's first read. */
@@ -353,7 +353,7 @@ int reads_serve(struct guest_thread *g, const struct seccomp_notif *req, struct 
 		f->position += done;
 	if (!t->vector || !t->at)
 		return reads_answer(a, req, f, from + done, (int64_t)done);
-	return answer_value(a, req->id, (int64_t)done);
+	return answer_value(&a->guest, req->id, (int64_t)done);
 }
 
 int reads_seek(struct guest_thread *g, const struct seccomp_notif *req, struct guest_file *f)
@@ -389,7 +389,7 @@ int reads_tell_rest(struct guest_thread *g, const struct seccomp_notif *req, str
 
 	if (is_half_read(g->a, f))
 		return answer_later(g, CALL_NEEDS_TURN, req, 0);
-	if (answer_write(g->a, (struct answer_out){req->data.args[2], &rest, sizeof(rest)}) < 0)
+	if (answer_write(g->proc, (struct answer_out){req->data.args[2], &rest, sizeof(rest)}) < 0)
 		return 0;
 	return reads_answer(g->a, req, f, f->position, 0);
 }

@@ -66,7 +66,7 @@ static void open_window(struct agent *a, const struct seccomp_notif *req, struct
 	struct scan *s = &a->loans->scan;
 	const struct window_view v = {.ring = f->content.ring, .begin = s->now.at, .end = s->now.at + s->now.bytes};
 
-	if (a->threads_n > 1)
+	if (a->guest.threads_n > 1)
 		return;
 	agent_clock_watch_from(a, s->now.asked_ns + HOLDS_NS); /* Python reads it for each buffer */
 	s->with_position = f->has_position && f->position >= v.begin && f->position <= v.end;
@@ -205,7 +205,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 	for (uint64_t done = 0; done < want;) {
 		struct iovec here = content_span(&f->content, at + done, at + want);
 
-		if (answer_write(a, (struct answer_out){done, here.iov_base, here.iov_len, &c->to}) < 0)
+		if (answer_write(&a->guest, (struct answer_out){done, here.iov_base, here.iov_len, &c->to}) < 0)
 			return 0; /* home knows what such a read gives */
 		done += here.iov_len;
 	}
@@ -214,7 +214,7 @@ static int answer_from_part(struct agent *a, const struct seccomp_notif *req, st
 	holds = holds && epoch_is_last(a->epoch, &s->stamp); /* a page of the buffer may have been fetched */
 	if (holds && !c->is.vector)
 		open_window(a, req, f);
-	r = answer_error(answer_value(a, req->id, (int64_t)want));
+	r = answer_error(answer_value(&a->guest, req->id, (int64_t)want));
 	if (r == 0 && holds && s->quick >= QUICK_AHEAD && !s->next.asked_ns && !s->now.last)
 		r = ask_for_part(a, f, &s->next, s->now.at + s->now.bytes, PART_MOST, want);
 	return r < 0 ? r : 1;
@@ -224,8 +224,8 @@ static bool another_waits(const struct agent *a, const struct seccomp_notif *req
 {
 	uint64_t call = a->loans->scan.call;
 
-	for (size_t i = 0; call && call != req->id && i < a->threads_n; i++) {
-		if (a->threads[i]->call.phase == CALL_NEEDS_CONTENT && a->threads[i]->held.id == call)
+	for (size_t i = 0; call && call != req->id && i < a->guest.threads_n; i++) {
+		if (a->guest.threads[i]->call.phase == CALL_NEEDS_CONTENT && a->guest.threads[i]->held.id == call)
 			return true;
 	}
 	return false;

@@ -36,7 +36,7 @@ static void begin_cache(struct agent *a)
 		a->loans->cache = blocks_new(MIN(host.totalram * host.mem_unit / MEMORY_PART, BYTES_MOST));
 	if (!a->loans->cache)
 		log_info("guest %d gets no cache of files: this node has no memory for one, or does not overcommit",
-			 a->home_pid);
+			 a->guest.home_pid);
 }
 
 /* A file's first block mostly comes with its open(). */

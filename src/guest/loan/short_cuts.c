@@ -57,7 +57,8 @@ static void close_all(struct short_cut *x)
 
 static void give_up(struct short_cut *x, const char *why)
 {
-	log_some(LOG_INFO_, "guest %d talks to a guest on %s by way of its home: %s", x->a->home_pid, x->node, why);
+	log_some(LOG_INFO_, "guest %d talks to a guest on %s by way of its home: %s", x->a->guest.home_pid, x->node,
+		 why);
 	close_all(x);
 }
 

@@ -22,19 +22,19 @@
 static bool may_set(const struct guest_thread *g, uint64_t sig)
 {
 	return sig - 1 < WINDOW_SIGNALS - 1 && (g->a->loans->signals.signals >> (sig - 1) & 1) &&
-	       action_may_be_lent(g->a, sig);
+	       action_may_be_lent(g->proc, sig);
 }
 
 /* One that cannot wait comes only from a guest that has scribbled on the window. */
 static void set_action(struct guest_thread *g, unsigned sig, const struct sigframe_action *action)
 {
-	if (action_note(g->a, sig, action))
+	if (action_note(g->proc, sig, action))
 		g->a->loans->signals.actions |= 1U << sig;
 }
 
 uint64_t loans_signals(const struct agent *a)
 {
-	return a->maker ? 0 : a->loans->signals.signals;
+	return a->loans->signals.signals;
 }
 
 void loans_show_signals(struct guest_thread *g, const struct seccomp_notif *req, bool changed)
@@ -42,12 +42,12 @@ void loans_show_signals(struct guest_thread *g, const struct seccomp_notif *req,
 	struct signals_view v = {
 	    .mask = g->mask.set, .lent = g->a->loans->signals.signals, .refused_flags = ~ACTION_FLAGS_KEPT};
 
-	if (g->a->threads_n > 1 || g->a->maker)
+	if (g->proc->threads_n > 1)
 		return;
 	g->a->loans->signals.changes += changed;
 	for (unsigned sig = 1; v.lent && sig < WINDOW_SIGNALS; sig++) {
 		v.settable |= (uint32_t)may_set(g, sig) << sig;
-		v.actions[sig] = *action_of(g->a, sig);
+		v.actions[sig] = *action_of(g->proc, sig);
 	}
 	(void)window_show_signals(g->a, req, &v);
 }
@@ -62,14 +62,14 @@ static void take_window(struct guest_thread *g)
 	g->a->loans->signals.changes += v.changes;
 	for (unsigned sig = 1; sig < WINDOW_SIGNALS; sig++) {
 		if ((v.settable >> sig & 1) && may_set(g, sig) &&
-		    memcmp(&v.actions[sig], action_of(g->a, sig), sizeof(v.actions[sig])) != 0)
+		    memcmp(&v.actions[sig], action_of(g->proc, sig), sizeof(v.actions[sig])) != 0)
 			set_action(g, sig, &v.actions[sig]);
 	}
 }
 
 int signal_loan_give_back(struct agent *a, struct loan *l)
 {
-	struct guest_thread *g = a->threads[0];
+	struct guest_thread *g = a->guest.threads[0];
 	struct signal_loan *lent = &a->loans->signals;
 	struct loan_action all[WINDOW_SIGNALS];
 	struct loan_tags tags = {0};
@@ -78,7 +78,7 @@ int signal_loan_give_back(struct agent *a, struct loan *l)
 
 	take_window(g);
 	for (unsigned sig = 1; sig < WINDOW_SIGNALS; sig++) {
-		const struct sigframe_action *x = action_of(a, sig);
+		const struct sigframe_action *x = action_of(&a->guest, sig);
 
 		if (lent->actions >> sig & 1)
 			all[n++] = (struct loan_action){sig, x->handler, x->flags, x->restorer, x->mask};
@@ -114,7 +114,7 @@ static void on_term(void *arg)
 int signal_loan_take(struct agent *a, const struct loan_grant *m)
 {
 	struct signal_loan *lent = &a->loans->signals;
-	struct guest_thread *g = a->threads[0];
+	struct guest_thread *g = a->guest.threads[0];
 
 	if (g->call.phase != CALL_AT_HOME || g->call.seq != m->seq || lent->signals || m->loan.fds_n ||
 	    !m->tags.value[LOAN_TAG_SIGNALS])
@@ -132,12 +132,13 @@ static int change_action(struct guest_thread *g, const struct seccomp_notif *req
 	struct agent *a = g->a;
 
 	if (!may_set(g, args[0]) || !args[1] || args[3] != KERNEL_SIGSET_BYTES ||
-	    agent_mem_read(a, args[1], &new, sizeof(new)) < 0 || !action_can_wait(a, args[0], &new) ||
-	    (args[2] && answer_write(a, (struct answer_out){args[2], action_of(a, args[0]), sizeof(new)}) < 0))
+	    agent_mem_read(&a->guest, args[1], &new, sizeof(new)) < 0 || !action_can_wait(&a->guest, args[0], &new) ||
+	    (args[2] &&
+	     answer_write(&a->guest, (struct answer_out){args[2], action_of(&a->guest, args[0]), sizeof(new)}) < 0))
 		return 0;
 	set_action(g, args[0], &new);
 	loans_show_signals(g, req, true);
-	return answer_value(a, req->id, 0);
+	return answer_value(&a->guest, req->id, 0);
 }
 
 /* signal/mask.c answers a change of the mask. */

@@ -41,7 +41,7 @@ void loans_log_term(struct agent *a)
 	bool over = t->until && !term_lasts(a);
 
 	if (over && !t->logged)
-		log_info("guest %d uses no lent or direct file: %s has been silent or late for %u s", a->home_pid,
+		log_info("guest %d uses no lent or direct file: %s has been silent or late for %u s", a->guest.home_pid,
 			 a->home, (unsigned)(FILE_TERM_NS / NSEC_PER_SEC));
 	t->logged = over;
 }

@@ -39,7 +39,7 @@ static bool read_timeout(struct agent *a, const uint64_t args[6], struct wait_li
 		l->timeout_ns = (uint64_t)(int)given * NSEC_PER_MSEC;
 	if (l->is.unit == SYSC_MILLISECONDS || !given)
 		return true;
-	if (agent_mem_read(a, given, &t, sizeof(t)) < 0 || t.whole > SECONDS_MOST ||
+	if (agent_mem_read(&a->guest, given, &t, sizeof(t)) < 0 || t.whole > SECONDS_MOST ||
 	    t.parts >= NSEC_PER_SEC / ns_of_part(&l->is))
 		return false;
 	l->timeout_ns = t.whole * NSEC_PER_SEC + t.parts * ns_of_part(&l->is);
@@ -56,7 +56,7 @@ void wait_list_shorten(struct agent *a, unsigned nr, uint64_t args[6], uint64_t 
 	if (is.unit == SYSC_MILLISECONDS)
 		args[is.timeout] = howmany(left_ns, NSEC_PER_MSEC);
 	else /* the kernel, too, passes over memory that cannot be written */
-		(void)!answer_write(a, (struct answer_out){args[is.timeout], &t, sizeof(t)});
+		(void)!answer_write(&a->guest, (struct answer_out){args[is.timeout], &t, sizeof(t)});
 }
 
 static size_t set_bytes(const uint64_t args[6])
@@ -71,7 +71,7 @@ static bool read_sets(struct agent *a, const uint64_t args[6], struct wait_list 
 	if ((uint32_t)args[0] > SELECT_MOST)
 		return false;
 	for (unsigned k = 0; k < SETS; k++) {
-		if (args[1 + k] && agent_mem_read(a, args[1 + k], sets[k], set_bytes(args)) < 0)
+		if (args[1 + k] && agent_mem_read(&a->guest, args[1 + k], sets[k], set_bytes(args)) < 0)
 			return false;
 	}
 	for (int fd = 0; fd < (int)args[0]; fd++) {
@@ -93,14 +93,14 @@ bool wait_list_read(struct agent *a, unsigned nr, const uint64_t args[6], struct
 
 	l->is = sysc_wait(nr, args);
 	l->n = 0;
-	if (l->is.packed && l->is.mask && agent_mem_read(a, l->is.mask, pack, sizeof(pack)) == 0)
+	if (l->is.packed && l->is.mask && agent_mem_read(&a->guest, l->is.mask, pack, sizeof(pack)) == 0)
 		l->is.mask = pack[0];
 	if (!l->is.form || !read_timeout(a, args, l))
 		return false;
 	if (l->is.form != SYSC_POLL)
 		return l->is.form == SYSC_EPOLL || read_sets(a, args, l);
 	l->n = (uint32_t)args[1];
-	return l->n <= WATCHES_MOST && agent_mem_read(a, args[0], l->v, l->n * sizeof(*l->v)) == 0;
+	return l->n <= WATCHES_MOST && agent_mem_read(&a->guest, args[0], l->v, l->n * sizeof(*l->v)) == 0;
 }
 
 static bool is_in_result(const struct wait_list *l, size_t i, unsigned set)
@@ -121,7 +121,7 @@ static int64_t write_sets(struct agent *a, const uint64_t args[6], const struct 
 	int64_t ready = 0;
 
 	for (unsigned k = 0; k < SETS; k++) {
-		if (args[1 + k] && k && !agent_mem_writable(a, args[1 + k], set_bytes(args)))
+		if (args[1 + k] && k && !agent_mem_writable(&a->guest, args[1 + k], set_bytes(args)))
 			return -EFAULT;
 	}
 	for (unsigned k = 0; k < SETS; k++) {
@@ -133,7 +133,7 @@ static int64_t write_sets(struct agent *a, const uint64_t args[6], const struct 
 			setbit(set, l->v[i].fd);
 			ready++;
 		}
-		if (args[1 + k] && answer_write(a, (struct answer_out){args[1 + k], set, set_bytes(args)}) < 0)
+		if (args[1 + k] && answer_write(&a->guest, (struct answer_out){args[1 + k], set, set_bytes(args)}) < 0)
 			return -EFAULT;
 	}
 	return ready;
@@ -150,7 +150,7 @@ int64_t wait_list_write(struct agent *a, const uint64_t args[6], const struct wa
 		uint64_t at = args[0] + i * sizeof(*l->v) + offsetof(struct pollfd, revents);
 
 		if (l->found[i] != l->v[i].revents &&
-		    answer_write(a, (struct answer_out){at, &l->found[i], sizeof(*l->found)}) < 0)
+		    answer_write(&a->guest, (struct answer_out){at, &l->found[i], sizeof(*l->found)}) < 0)
 			return -EFAULT;
 		ready += l->found[i] != 0;
 	}

@@ -183,15 +183,15 @@ int loans_finish_wait(struct guest_thread *g, int64_t ret)
 	struct agent *a = g->a;
 	int more;
 
-	if (a->maker || g->wait.id != g->call.id || g->wait.stage != WAIT_PROBES || ret < 0)
-		return answer_value(a, g->call.id, ret);
+	if (g->wait.id != g->call.id || g->wait.stage != WAIT_PROBES || ret < 0)
+		return answer_value(&a->guest, g->call.id, ret);
 	if (!ret) {
 		g->wait.probed = true;
 		return send_home(g, &g->wait.whole, WAIT_IS_HERE);
 	}
 	more = entries_report(g, (int)args[0], args[1] + (uint64_t)ret * sizeof(struct epoll_event),
 			      (uint32_t)args[2] - MIN((uint64_t)ret, (uint32_t)args[2]), g->call.seq);
-	return answer_value(a, g->call.id, ret + MAX(more, 0));
+	return answer_value(&a->guest, g->call.id, ret + MAX(more, 0));
 }
 
 /* ---- which are served ------------------------------------------------------------------------------------------ */
@@ -219,7 +219,7 @@ int waits_serve(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	bool begun = w->id == req->id;
 
-	if (a->maker || g->reissue.place == REISSUE_AT_HOME || (begun && w->stage != WAIT_IS_HERE) ||
+	if (g->reissue.place == REISSUE_AT_HOME || (begun && w->stage != WAIT_IS_HERE) ||
 	    (!begun && a->loans->channels->empty_waits < EMPTY_WAITS && !channel_next(a, &(size_t){0})) ||
 	    !wait_list_read(a, (unsigned)req->data.nr, call_args(req), &list) || list.is.mask ||
 	    list.is.unit == SYSC_FIXED_TIMESPEC)

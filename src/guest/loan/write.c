@@ -316,12 +316,12 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 	if (m.at > AT_MOST || !iovecs_of(a, req->data.args, t->vector, &p) || p.bytes > WRITE_MOST)
 		return 0;
 	if (!p.bytes)
-		return answer_value(a, req->id, 0); /* it changes nothing, not even a time */
+		return answer_value(&a->guest, req->id, 0); /* it changes nothing, not even a time */
 	r = writes_end(a);
 	if (r < 0 || (f->loan.kind == LOAN_WRITE && !credit_after(a, p.bytes + FILE_JUMP_COST)))
 		return r;
-	buf_clear(&a->segments);
-	to = buf_reserve(&a->segments, p.bytes);
+	buf_clear(&a->guest.segments);
+	to = buf_reserve(&a->guest.segments, p.bytes);
 	if (!to || iovecs_get(a, &p, 0, to, p.bytes) < 0)
 		return 0; /* home knows how much of it is written */
 	m.content = (struct wire_bytes){to, (uint32_t)p.bytes};
@@ -330,7 +330,7 @@ int writes_serve(struct guest_thread *g, const struct seccomp_notif *req, struct
 		return r;
 	writes_note_effect(a);
 	writes_begin(a, req, &f->loan);
-	r = answer_error(answer_value(a, req->id, (int64_t)p.bytes));
+	r = answer_error(answer_value(&a->guest, req->id, (int64_t)p.bytes));
 	writes_send_soon(a);
 	return r < 0 ? r : 1;
 }

@@ -19,9 +19,9 @@ struct poison { /* struct uffdio_poison, Linux 6.6 */
 };
 #define POISON_ _IOWR(UFFDIO, 0x08, struct poison)
 
-void absent_note_fault(struct agent *a, pid_t tid, uint64_t page)
+void absent_note_fault(struct guest_process *proc, pid_t tid, uint64_t page)
 {
-	struct guest_thread *g = thread_of_tid(a, tid);
+	struct guest_thread *g = thread_of_tid(proc, tid);
 
 	if (g)
 		g->fault_page = page;
@@ -37,20 +37,20 @@ static bool is_in_call(const struct guest_thread *g)
 }
 
 /* An instruction would get a SIGBUS for broken memory, which the kernel logs. */
-void absent_fail_calls(struct agent *a, uint64_t page)
+void absent_fail_calls(struct guest_process *proc, uint64_t page)
 {
 	struct poison p = {.range = {page, IMAGE_PAGE}};
 	bool any = false;
 	uint64_t *v;
 
-	for (size_t i = 0; i < a->threads_n; i++)
-		any |= a->threads[i]->fault_page == page && is_in_call(a->threads[i]);
-	v = any ? reallocarray(a->poisoned, a->poisoned_n + 1, sizeof(*v)) : nullptr;
+	for (size_t i = 0; i < proc->threads_n; i++)
+		any |= proc->threads[i]->fault_page == page && is_in_call(proc->threads[i]);
+	v = any ? reallocarray(proc->poisoned, proc->poisoned_n + 1, sizeof(*v)) : nullptr;
 	if (!v)
 		return;
-	a->poisoned = v;
-	if (ioctl(a->uffd, POISON_, &p) == 0)
-		v[a->poisoned_n++] = page;
+	proc->poisoned = v;
+	if (ioctl(proc->uffd, POISON_, &p) == 0)
+		v[proc->poisoned_n++] = page;
 }
 
 /* The guest has run on, and may have put other memory there, which we could read. */
@@ -58,7 +58,7 @@ static bool is_still_poisoned(struct agent *a, uint64_t page)
 {
 	uint8_t byte;
 
-	return agent_check_file_ranges(a) == 0 && agent_in_file_range(a, page, 1) &&
+	return agent_check_file_ranges(&a->guest) == 0 && agent_in_file_range(&a->guest, page, 1) &&
 	       tracee_read_present(main_tracee(a), page, &byte, 1) < 0;
 }
 
@@ -70,8 +70,8 @@ int absent_clear(struct agent *a)
 	int r = 0;
 
 	t->syscall_ip = agent_own_call(a);
-	while (r == 0 && a->poisoned_n) {
-		uint64_t page = a->poisoned[--a->poisoned_n];
+	while (r == 0 && a->guest.poisoned_n) {
+		uint64_t page = a->guest.poisoned[--a->guest.poisoned_n];
 
 		if (is_still_poisoned(a, page))
 			r = tracee_syscall(t, &v, SYS_madvise, page, IMAGE_PAGE, DONTNEED_LOCKED, 0, 0, 0);

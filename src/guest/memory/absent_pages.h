@@ -9,9 +9,9 @@
 
 #include "guest/core/agent.h"
 
-void absent_note_fault(struct agent *a, pid_t tid, uint64_t page); /* that thread waits for the page */
+void absent_note_fault(struct guest_process *proc, pid_t tid, uint64_t page); /* that thread waits for the page */
 /* Home has no such page. Does nothing on Linux before 6.6, and for an instruction, which a stop does interrupt. */
-void absent_fail_calls(struct agent *a, uint64_t page);
+void absent_fail_calls(struct guest_process *proc, uint64_t page);
 [[nodiscard]] int absent_clear(struct agent *a); /* the guest stands; its image is next */
 
 #endif

@@ -180,7 +180,7 @@ bool dedup_read(const struct agent *a, struct twin_file *t, uint64_t at, void *t
 		return false;
 	if (pread(t->fd, to, n, (off_t)at) == (ssize_t)n && twin_unchanged(t->fd, &t->st))
 		return true;
-	log_debug("a file of guest %d has changed on this node: its content comes from home", a->home_pid);
+	log_debug("a file of guest %d has changed on this node: its content comes from home", a->guest.home_pid);
 	(void)close(take_fd(&t->fd));
 	return false;
 }
@@ -214,29 +214,30 @@ int dedup_told(struct agent *a, const uint8_t *body, size_t n)
 }
 
 /* [start,end) of this mapping, as far as the file reaches; AROUND at most. False: home has to give them. */
-static bool copy_pages(struct agent *a, struct twin_file *t, const struct image_vma *v, uint64_t start, uint64_t end)
+static bool copy_pages(struct guest_process *proc, struct twin_file *t, const struct image_vma *v, uint64_t start,
+		       uint64_t end)
 {
 	static uint8_t pages[AROUND];
 	uint64_t at = v->offset + (start - v->start), size = (uint64_t)t->st.st_size;
 	size_t want = at < size ? MIN(size - at, end - start) : 0, n = roundup(want, IMAGE_PAGE);
 
 	memset(pages + want, 0, n - want);
-	return want && dedup_read(a, t, at, pages, want) &&
-	       agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, n) == 0;
+	return want && dedup_read(proc->a, t, at, pages, want) &&
+	       agent_install(proc->uffd, proc->a->track ? UFFDIO_COPY_MODE_WP : 0, start, pages, n) == 0;
 }
 
-int dedup_fill(struct agent *a, const struct image_vma *v, uint64_t addr)
+int dedup_fill(struct guest_process *proc, const struct image_vma *v, uint64_t addr)
 {
-	struct twin *t = find_twin(a->twins, v->file);
+	struct twin *t = find_twin(proc->a->twins, v->file);
 	uint64_t start = addr / AROUND * AROUND;
 	struct uffdio_range wake = {addr, IMAGE_PAGE};
 
 	if (!t)
-		return ask_home(a, v->file, addr);
+		return ask_home(proc->a, v->file, addr);
 	if (t->here.fd < 0 || v->offset + (addr - v->start) >= (uint64_t)t->here.st.st_size ||
-	    !copy_pages(a, &t->here, v, MAX(start, v->start), MIN(start + AROUND, v->end)))
+	    !copy_pages(proc, &t->here, v, MAX(start, v->start), MIN(start + AROUND, v->end)))
 		return 0;
-	(void)ioctl(a->uffd, UFFDIO_WAKE, &wake); /* it may have been there, or its range be gone */
+	(void)ioctl(proc->uffd, UFFDIO_WAKE, &wake); /* it may have been there, or its range be gone */
 	return 1;
 }
 
@@ -250,7 +251,7 @@ static uint64_t fill_run(struct agent *a, uint64_t addr, uint64_t pages)
 	if (!t || addr % IMAGE_PAGE)
 		return 0;
 	end = MIN(v->end, addr + pages * IMAGE_PAGE);
-	for (uint64_t at = addr; at < end && copy_pages(a, &t->here, v, at, MIN(at + AROUND, end));)
+	for (uint64_t at = addr; at < end && copy_pages(&a->guest, &t->here, v, at, MIN(at + AROUND, end));)
 		at += AROUND;
 	return (end - addr) / IMAGE_PAGE;
 }

@@ -18,7 +18,7 @@ struct twin_file dedup_open(const struct agent *a, struct wire_bytes path, uint6
 bool dedup_read(const struct agent *a, struct twin_file *t, uint64_t at, void *to, size_t n);
 /* Puts the page at addr of this mapping into the guest, and those around it. 1: done; 0: home has to give it, and may
  * have been asked which file it is. */
-[[nodiscard]] int dedup_fill(struct agent *a, const struct image_vma *v, uint64_t addr);
+[[nodiscard]] int dedup_fill(struct guest_process *proc, const struct image_vma *v, uint64_t addr);
 /* Once an IMAGE_AHEAD is laid out: puts those of its pages into the guest-to-be that twins have. */
 void dedup_fill_ahead(struct agent *a, const uint8_t *body, size_t n);
 [[nodiscard]] int dedup_soon(struct agent *a, const uint8_t *body, size_t n); /* TWIN_SOON */

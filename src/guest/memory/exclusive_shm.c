@@ -115,12 +115,12 @@ static int send_changed(struct agent *a)
 /* Home's file must not show it as held, in case the guest ends here. One that leaves has no choice. */
 static bool holds_lock(struct agent *a)
 {
-	for (size_t i = 0; !a->freeze && exclusive_shm_needs_order(a) && i < a->threads_n; i++) {
+	for (size_t i = 0; !a->freeze && exclusive_shm_needs_order(a) && i < a->guest.threads_n; i++) {
 		void *list = nullptr;
 		size_t len;
 
-		if (syscall(SYS_get_robust_list, a->threads[i]->t.pid, &list, &len) == 0 &&
-		    alone_holds_lock(&a->b.target, (uintptr_t)list, agent_mem_read, a))
+		if (syscall(SYS_get_robust_list, a->guest.threads[i]->t.pid, &list, &len) == 0 &&
+		    alone_holds_lock(&a->b.target, (uintptr_t)list, agent_mem_read, &a->guest))
 			return true;
 	}
 	a->alone->unlocked = !a->freeze;

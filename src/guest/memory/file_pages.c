@@ -59,7 +59,7 @@
 
 /* A request for pages that has no answer yet. */
 struct agent_asked {
-	struct agent *a; /* whose memory it is; nullptr: it has ended */
+	struct guest_process *proc; /* The pages are for this process. It is nullptr once that has ended. */
 	uint64_t start, end;
 	bool ahead; /* nobody needed them when they were asked for */
 	uint64_t needed_ns; /* since when somebody waits for one; 0: nobody does */
@@ -92,17 +92,17 @@ void file_pages_forget_maker(struct agent *a)
 	dedup_forget_maker(a);
 }
 
-/* One that shares its maker's memory has nothing of its own there. */
-static struct agent *owner_of(struct agent *a)
+/* Returns the process whose memory this is: the guest for a young child that shares it. */
+static struct guest_process *owner_of(struct guest_process *proc)
 {
-	return a->maker && a->uffd == a->maker->uffd ? a->maker : a;
+	return proc->uffd == proc->a->guest.uffd ? &proc->a->guest : proc;
 }
 
 /* Answers come in the order of the requests. The guest may have just written the file, which a first touch shows. */
-static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
+static int ask_home(struct guest_process *proc, uint64_t start, uint64_t end, bool ahead)
 {
 	struct wire_page_request m = {.addr = start, .pages = (uint32_t)((end - start) / IMAGE_PAGE)};
-	struct file_pages *p = a->file_pages;
+	struct file_pages *p = proc->a->file_pages;
 	int r;
 
 	if (p->asked_n == p->asked_room) {
@@ -114,11 +114,11 @@ static int ask_home(struct agent *a, uint64_t start, uint64_t end, bool ahead)
 		p->asked = v;
 		p->asked_room = room;
 	}
-	r = a->paging_listener->before_request(a);
+	r = process_is_young(proc) ? 0 : proc->a->paging_listener->before_request(proc->a);
 	if (r == 0)
-		r = wire_page_request_encode(&m, link_out(a->link));
+		r = wire_page_request_encode(&m, link_out(proc->a->link));
 	if (r == 0)
-		p->asked[p->asked_n++] = (struct agent_asked){owner_of(a), start, end, ahead, 0};
+		p->asked[p->asked_n++] = (struct agent_asked){owner_of(proc), start, end, ahead, 0};
 	return r;
 }
 
@@ -130,27 +130,27 @@ static struct agent_asked next_asked(struct file_pages *p)
 	return first;
 }
 
-static struct agent_asked *request_of(struct agent *a, uint64_t addr)
+static struct agent_asked *request_of(struct guest_process *proc, uint64_t addr)
 {
-	struct file_pages *p = a->file_pages;
+	struct file_pages *p = proc->a->file_pages;
 
 	for (size_t i = 0; i < p->asked_n; i++) {
-		if (p->asked[i].a == owner_of(a) && addr >= p->asked[i].start && addr < p->asked[i].end)
+		if (p->asked[i].proc == owner_of(proc) && addr >= p->asked[i].start && addr < p->asked[i].end)
 			return &p->asked[i];
 	}
 	return nullptr;
 }
 
-bool file_page_is_awaited(struct agent *a, uint64_t addr)
+bool file_page_is_awaited(struct guest_process *proc, uint64_t addr)
 {
-	return request_of(a, addr);
+	return request_of(proc, addr);
 }
 
-void file_pages_forget(struct agent *a)
+void file_pages_forget(struct guest_process *proc)
 {
-	for (size_t i = 0; i < a->file_pages->asked_n; i++) {
-		if (a->file_pages->asked[i].a == a)
-			a->file_pages->asked[i].a = nullptr;
+	for (size_t i = 0; i < proc->a->file_pages->asked_n; i++) {
+		if (proc->a->file_pages->asked[i].proc == proc)
+			proc->a->file_pages->asked[i].proc = nullptr;
 	}
 }
 
@@ -178,123 +178,132 @@ static struct uffdio_range block_of(const struct image_vma *v, uint64_t addr, un
 }
 
 /* A larger one pays only where the guest has been already, or right beside that. */
-static struct uffdio_range choose_block(struct agent *a, const struct image_vma *v, uint64_t addr)
+static struct uffdio_range choose_block(struct guest_process *proc, const struct image_vma *v, uint64_t addr)
 {
-	struct file_pages *p = a->file_pages;
+	struct file_pages *p = proc->a->file_pages;
 	struct uffdio_range large = block_of(v, addr, p->doublings);
 	uint64_t from = MAX(v->start + IMAGE_PAGE, large.start) - IMAGE_PAGE, at, pages = 0;
 	uint64_t until = MIN(v->end, large.start + large.len + IMAGE_PAGE);
 
-	p->isolated = p->doublings && (pages_next(a->pagemap, from, until, 1, &at, &pages) < 0 || !pages);
+	p->isolated = p->doublings && (pages_next(proc->pagemap, from, until, 1, &at, &pages) < 0 || !pages);
 	return p->isolated ? block_of(v, addr, 0) : large;
 }
 
-static bool may_come_ahead(struct agent *a, uint64_t addr)
+static bool may_come_ahead(struct guest_process *proc, uint64_t addr)
 {
-	return a->file_pages->asked_n < AHEAD_MOST / PIECE && !file_page_is_awaited(a, addr) &&
-	       !mappings_pending_at(a, addr) && pages_present(a->pagemap, addr) == 0;
+	return proc->a->file_pages->asked_n < AHEAD_MOST / PIECE && !file_page_is_awaited(proc, addr) &&
+	       !mappings_pending_at(proc, addr) && pages_present(proc->pagemap, addr) == 0;
 }
 
 /* Asks for the page, unless it is on its way, and for what the guest is likely to touch next. */
-static int ask_along(struct agent *a, const struct image_vma *v, uint64_t addr)
+static int ask_along(struct guest_process *proc, const struct image_vma *v, uint64_t addr)
 {
-	struct page_scan *s = scan_of(a->file_pages, addr, file_page_is_awaited(a, addr));
-	struct uffdio_range block = choose_block(a, v, addr);
+	struct page_scan *s = scan_of(proc->a->file_pages, addr, file_page_is_awaited(proc, addr));
+	struct uffdio_range block = choose_block(proc, v, addr);
 	uint64_t passed = (addr - s->start) / block.len * block.len;
 	uint64_t until = MIN(v->end, block.start + MIN(passed + block.len, AHEAD_MOST));
 	int r = 0;
 
-	s->used = ++a->file_pages->faults;
+	s->used = ++proc->a->file_pages->faults;
 	while (r == 0 && s->end < until) {
 		uint64_t end = MIN(until, s->end + PIECE);
 		bool ahead = s->end != addr;
 
-		if (ahead ? (end - s->end < PIECE && end < v->end) || !may_come_ahead(a, s->end)
-			  : file_page_is_awaited(a, addr))
+		if (ahead ? (end - s->end < PIECE && end < v->end) || !may_come_ahead(proc, s->end)
+			  : file_page_is_awaited(proc, addr))
 			break;
-		r = ask_home(a, s->end, end, ahead);
+		r = ask_home(proc, s->end, end, ahead);
 		s->end = end;
 	}
-	if (r == 0 && block.start < addr && may_come_ahead(a, block.start))
-		r = ask_home(a, block.start, addr, true);
+	if (r == 0 && block.start < addr && may_come_ahead(proc, block.start))
+		r = ask_home(proc, block.start, addr, true);
 	return r;
 }
 
 /* *ret: its range. 0: home has to give the page; 1: this node had it. */
-static int fill_here(struct agent *a, uint64_t addr, const struct image_vma **ret)
+static int fill_here(struct guest_process *proc, uint64_t addr, const struct image_vma **ret)
 {
-	int r = agent_check_file_ranges(a);
+	int r = agent_check_file_ranges(proc);
 
-	*ret = maps_find(&a->b.target, addr);
-	return r < 0 || !*ret || !(*ret)->file ? -EFAULT : dedup_fill(a, *ret, addr);
+	*ret = maps_find(proc->maps, addr);
+	return r < 0 || !*ret || !(*ret)->file ? -EFAULT : dedup_fill(proc, *ret, addr);
 }
 
-int agent_request_pages(struct agent *a, uint64_t addr)
+int agent_request_pages(struct guest_process *proc, uint64_t addr)
 {
 	const struct image_vma *v;
 	struct agent_asked *asked;
-	int r = fill_here(a, addr, &v);
+	int r = fill_here(proc, addr, &v);
 
 	if (r != 0)
 		return r;
-	r = ask_along(a, v, addr);
-	asked = request_of(a, addr);
+	r = ask_along(proc, v, addr);
+	asked = request_of(proc, addr);
 	if (asked && !asked->needed_ns)
 		asked->needed_ns = clock_mono_ns();
-	return r < 0 ? r : agent_send(a);
+	return r < 0 ? r : agent_send(proc->a);
 }
 
-/* What a process touches that was just made, the next one will touch, too: so its maker gets it as well, and hands it
- * down to all. */
-static void request_for_maker(struct agent *a, uint64_t addr)
+/* The next child is likely to touch what a young child touches. So the guest gets the page too, and later children
+ * inherit it. */
+static void request_for_maker(struct guest_process *proc, uint64_t addr)
 {
-	struct agent *maker = a->maker;
+	struct guest_process *maker = &proc->a->guest;
 	const struct image_vma *v;
 	struct uffdio_range block;
 
-	if (owner_of(a) != a || !maker || pages_present(maker->pagemap, addr) != 0 || fill_here(maker, addr, &v) != 0)
+	if (owner_of(proc) == maker || pages_present(maker->pagemap, addr) != 0 || fill_here(maker, addr, &v) != 0)
 		return;
 	block = block_of(v, addr, 0);
 	if (ask_home(maker, block.start, block.start + block.len, true) == 0)
-		(void)agent_send(maker);
+		(void)agent_send(proc->a);
 }
 
 /* Several children may have the memory of a maker that has ended. The agent of each knows only its own guest's files,
  * and ends with that. So the fault of another is made again, until that one's agent reads it. */
-static bool passes_fault(struct agent *a, const struct uffd_msg *msg)
+static bool passes_fault(struct guest_process *proc, const struct uffd_msg *msg)
 {
 	struct uffdio_range page = {msg->arg.pagefault.address & ~(IMAGE_PAGE - 1), IMAGE_PAGE};
 
-	if (!a->family->shares || thread_of_tid(a, msg->arg.pagefault.feat.ptid))
+	if (!proc->a->family->shares || thread_of_tid(proc, msg->arg.pagefault.feat.ptid))
 		return false;
-	(void)ioctl(a->uffd, UFFDIO_WAKE, &page);
+	(void)ioctl(proc->uffd, UFFDIO_WAKE, &page);
 	return true;
+}
+
+/* The guest repeats a fault that cannot be served at home. A young child repeats it under its own agent first. */
+static int hand_on_fault(struct guest_process *proc, const char *why)
+{
+	if (process_is_young(proc))
+		return young_needs_agent(proc);
+	return agent_bring_home(proc->a, nullptr, REASON_GUEST_FAULT, 0, why);
 }
 
 void agent_on_fault(void *arg, int fd, uint32_t events)
 {
-	struct agent *a = arg;
+	struct guest_process *proc = arg;
 	struct uffd_msg msg;
 
 	(void)events;
 	while (read(fd, &msg, sizeof(msg)) == sizeof(msg)) {
 		if (msg.event == UFFD_EVENT_FORK)
-			a->family->forked_uffd = (int)msg.arg.fork.ufd;
-		if (msg.event != UFFD_EVENT_PAGEFAULT || mappings_pending_at(a, msg.arg.pagefault.address))
+			proc->a->family->forked_uffd = (int)msg.arg.fork.ufd;
+		if (msg.event != UFFD_EVENT_PAGEFAULT || mappings_pending_at(proc, msg.arg.pagefault.address))
 			continue;
-		if (passes_fault(a, &msg))
+		if (passes_fault(proc, &msg))
 			return;
-		absent_note_fault(a, msg.arg.pagefault.feat.ptid, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
-		if (agent_request_pages(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
-			(void)!agent_bring_home(a, nullptr, REASON_GUEST_FAULT, 0,
-						"a page of a file could not be fetched");
-		request_for_maker(a, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
+		absent_note_fault(proc, msg.arg.pagefault.feat.ptid, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
+		if (agent_request_pages(proc, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1)) < 0)
+			(void)!hand_on_fault(proc, "a page of a file could not be fetched");
+		request_for_maker(proc, msg.arg.pagefault.address & ~(IMAGE_PAGE - 1));
 	}
 }
 
 static int watch_faults(struct agent *a)
 {
-	return a->uffd < 0 || loop_add_fd(a->loop, a->uffd, EPOLLIN, agent_on_fault, a) ? 0 : -ENOMEM;
+	if (a->guest.uffd < 0)
+		return 0;
+	return loop_add_fd(a->loop, a->guest.uffd, EPOLLIN, agent_on_fault, &a->guest) ? 0 : -ENOMEM;
 }
 
 /* The memory is its children's from now on; what was asked for last, nobody may have answered. */
@@ -321,12 +330,12 @@ int agent_serve_faults(struct agent *a)
 
 void agent_fault_again(struct agent *a)
 {
-	for (size_t i = 0; a->uffd >= 0 && i < a->b.target.n; i++) {
+	for (size_t i = 0; a->guest.uffd >= 0 && i < a->b.target.n; i++) {
 		const struct image_vma *v = &a->b.target.v[i];
 		struct uffdio_range range = {v->start, v->end - v->start};
 
 		if (v->file)
-			(void)ioctl(a->uffd, UFFDIO_WAKE, &range);
+			(void)ioctl(a->guest.uffd, UFFDIO_WAKE, &range);
 	}
 }
 
@@ -357,30 +366,30 @@ int agent_install(int uffd, uint64_t mode, uint64_t addr, const uint8_t *data, s
 }
 
 /* Where the file still is: pre-copy may have begun while the pages were on their way. */
-static int install_pages(struct agent *a, const struct wire_page_reply *m)
+static int install_pages(struct guest_process *proc, const struct wire_page_reply *m)
 {
 	uint64_t end = m->addr + m->data.len;
-	int r = agent_check_file_ranges(a);
+	int r = agent_check_file_ranges(proc);
 
 	for (uint64_t at = m->addr, until; r == 0 && at < end; at = until) {
-		const struct image_vma *v = maps_find(&a->b.target, at);
+		const struct image_vma *v = maps_find(proc->maps, at);
 
 		until = !v ? at + IMAGE_PAGE : v->end < end ? v->end : end;
 		if (v && v->file)
-			r = agent_install(a->uffd, a->track ? UFFDIO_COPY_MODE_WP : 0, at,
+			r = agent_install(proc->uffd, proc->a->track ? UFFDIO_COPY_MODE_WP : 0, at,
 					  m->data.data + (at - m->addr), until - at);
 	}
 	return r;
 }
 
 /* Where guests have all the memory that they may have, as in agent_mem_write(). */
-static int install_needed(struct agent *a, const struct wire_page_reply *m)
+static int install_needed(struct guest_process *proc, const struct wire_page_reply *m)
 {
 	uint64_t until = 0;
 	int r;
 
 	do {
-		r = install_pages(a, m);
+		r = install_pages(proc, m);
 	} while (agent_may_retry(r, &until));
 	return r;
 }
@@ -415,6 +424,7 @@ static void count_wait(struct agent *a, const struct agent_asked *asked, size_t 
 
 int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 {
+	struct guest_process *proc;
 	struct agent_asked asked;
 	struct wire_page_reply m;
 	int r = wire_page_reply_decode(&m, body, n);
@@ -424,21 +434,21 @@ int agent_page_reply(struct agent *a, const uint8_t *body, size_t n)
 	asked = next_asked(a->file_pages);
 	if (m.addr != asked.start || (m.data.len & (IMAGE_PAGE - 1)))
 		return -EPROTO;
-	a = asked.a;
-	if (!a)
+	proc = asked.proc;
+	if (!proc)
 		return 0;
 	if (!asked.ahead && (m.error || !m.data.len)) {
 		/* Beyond the end of the file: at home the same instruction raises the same SIGBUS. */
-		absent_fail_calls(a, asked.start);
-		return agent_bring_home(a, nullptr, REASON_GUEST_FAULT, 0,
-					"it touched a page that its file does not have");
+		absent_fail_calls(proc, asked.start);
+		return hand_on_fault(proc, "it touched a page that its file does not have");
 	}
 	if (!asked.ahead)
-		r = install_needed(a, &m);
+		r = install_needed(proc, &m);
 	else if (!m.error)
-		(void)!install_pages(a, &m);
+		(void)!install_pages(proc, &m);
 	count_wait(a, &asked, m.data.len);
 	/* Who waits for a page that has not come asks for it again. */
-	(void)ioctl(a->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
-	return r < 0 && a->maker ? young_needs_agent(a) : r; /* it may have been killed, and its maker goes on */
+	(void)ioctl(proc->uffd, UFFDIO_WAKE, &(struct uffdio_range){asked.start, asked.end - asked.start});
+	/* A young child may have been killed, which must not end its maker. */
+	return r < 0 && process_is_young(proc) ? young_needs_agent(proc) : r;
 }

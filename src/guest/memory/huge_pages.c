@@ -47,7 +47,7 @@ static int join_block(struct agent *a, int process, uint64_t at)
 {
 	struct iovec block = {(void *)(uintptr_t)at, BLOCK};
 
-	if (pages_own(a->pagemap, at) < PAGES_NEARLY_FULL ||
+	if (pages_own(a->guest.pagemap, at) < PAGES_NEARLY_FULL ||
 	    syscall(SYS_process_madvise, process, &block, 1, COLLAPSE, 0) >= 0)
 		return 0;
 	return errno == EINVAL || errno == EAGAIN ? 0 : -errno;
@@ -69,7 +69,7 @@ static int join_next(struct agent *a, int process)
 		joining.at = maps->v[i].end;
 		return 1;
 	}
-	r = pages_next(a->pagemap, start, end, 1, &at, &pages);
+	r = pages_next(a->guest.pagemap, start, end, 1, &at, &pages);
 	if (r < 0)
 		return r;
 	joining.at = MAX(at / BLOCK * BLOCK + (pages ? BLOCK : 0), start + BLOCK);
@@ -93,7 +93,7 @@ static void on_turn(void *arg)
 	if (r > 0 && !loop_add_timer(a->loop, now + PAUSES * (now - begun), on_turn, a))
 		r = -ENOMEM;
 	if (r < 0 && r != -ESRCH)
-		log_info("some memory of guest %d stays in small pages: %s", a->home_pid, strerror(-r));
+		log_info("some memory of guest %d stays in small pages: %s", a->guest.home_pid, strerror(-r));
 }
 
 void huge_pages_begin(struct agent *a)

@@ -47,17 +47,17 @@ bool mappings_may_be_guarded(const struct agent *a)
 	return a->mappings->advised || a->b.guards.n;
 }
 
-bool mappings_is_shared_object(const struct agent *a, uint64_t addr)
+bool mappings_is_shared_object(const struct guest_process *proc, uint64_t addr)
 {
-	const struct image_vma *v = maps_find(&a->b.target, addr);
+	const struct image_vma *v = maps_find(proc->maps, addr);
 
 	return v && (v->flags & VMA_AT_HOME);
 }
 
-bool mappings_pending_in(const struct agent *a, uint64_t start, uint64_t end)
+bool mappings_pending_in(const struct guest_process *proc, uint64_t start, uint64_t end)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; i < proc->threads_n; i++) {
+		const struct agent_call *c = &proc->threads[i]->call;
 
 		if (call_is_pending_map(c) && start < c->args[0] + c->args[1] && c->args[0] < end)
 			return true;
@@ -65,9 +65,9 @@ bool mappings_pending_in(const struct agent *a, uint64_t start, uint64_t end)
 	return false;
 }
 
-bool mappings_pending_at(const struct agent *a, uint64_t addr)
+bool mappings_pending_at(const struct guest_process *proc, uint64_t addr)
 {
-	return mappings_pending_in(a, addr, addr + 1);
+	return mappings_pending_in(proc, addr, addr + 1);
 }
 
 void mappings_hide(struct agent *a, struct sysc_range range, uint64_t ino)
@@ -105,31 +105,31 @@ static void join_vvar(struct image_maps *m)
 }
 
 /* Turns memfd mappings back into files' ranges, and marks the vdso's copy and what is left of vvar's place. */
-static int translate_mappings(struct agent *a, struct image_maps *m, struct err *e)
+static int translate_mappings(struct guest_process *proc, struct image_maps *m, struct err *e)
 {
-	drop_hidden(a->mappings, m);
+	drop_hidden(proc->a->mappings, m);
 	for (size_t i = 0; i < m->n; i++) {
 		struct image_vma *v = &m->v[i];
 		uint64_t offset = v->offset;
 
 		v->flags &= ~(uint32_t)VMA_MAYWRITE;
-		if (v->start >= a->b.head.vdso_start && v->end <= a->b.head.vdso_end) {
+		if (v->start >= proc->a->b.head.vdso_start && v->end <= proc->a->b.head.vdso_end) {
 			v->flags = VMA_VDSO;
 			v->file = 0;
 			v->offset = 0;
-		} else if (v->file && m->files[v->file - 1].dev == a->memfd_dev &&
-			   m->files[v->file - 1].ino == a->memfd_ino) {
-			const struct image_vma *had = maps_find(&a->b.target, v->start);
+		} else if (v->file && m->files[v->file - 1].dev == proc->a->memfd_dev &&
+			   m->files[v->file - 1].ino == proc->a->memfd_ino) {
+			const struct image_vma *had = maps_find(proc->maps, v->start);
 
 			v->file = (uint32_t)(offset >> BUILD_FILE_SHIFT);
 			v->offset = offset & ((1ULL << BUILD_FILE_SHIFT) - 1);
-			v->flags |= mappings_is_shared_object(a, v->start) ? VMA_AT_HOME : 0;
+			v->flags |= mappings_is_shared_object(proc, v->start) ? VMA_AT_HOME : 0;
 			v->flags |= had && had->file == v->file ? had->flags & VMA_SHARED : 0;
 			if (!v->file)
 				*v = (struct image_vma){v->start, v->end, 0, PROT_READ, VMA_VVAR, 0};
 		} else if (v->flags & VMA_NAMELESS) {
 			/* As it came: nobody can make any here, nor move it. */
-			const struct image_vma *had = maps_find(&a->b.target, v->start);
+			const struct image_vma *had = maps_find(proc->maps, v->start);
 
 			v->file = 0;
 			v->offset = had ? alone_place(had, v->start) : 0;
@@ -150,9 +150,9 @@ static bool lacks_memory(int error, pid_t pid)
 
 /* Guests at their bound leave us no memory either, until godwitd raises it. To give up would lose the guest, or make
  * its buffers seem bad. */
-static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags, struct err *e)
+static int read_mappings(struct guest_process *proc, struct image_maps *m, bool with_flags, struct err *e)
 {
-	pid_t pid = main_tracee(a)->pid;
+	pid_t pid = process_tracee(proc)->pid;
 	uint64_t until = 0;
 	int r;
 
@@ -160,12 +160,12 @@ static int read_mappings(struct agent *a, struct image_maps *m, bool with_flags,
 		if (e)
 			*e = (struct err){0};
 	}
-	return r < 0 ? r : translate_mappings(a, m, e);
+	return r < 0 ? r : translate_mappings(proc, m, e);
 }
 
-int mappings_read(struct agent *a, struct image_maps *m)
+int mappings_read(struct guest_process *proc, struct image_maps *m)
 {
-	return read_mappings(a, m, false, nullptr);
+	return read_mappings(proc, m, false, nullptr);
 }
 
 void mappings_note_file(struct agent *a)
@@ -195,7 +195,8 @@ int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_m
 	}
 	maps_close(&m->reader);
 	if (r == 0)
-		r = m->spoilt ? read_mappings(a, &m->ahead, true, nullptr) : translate_mappings(a, &m->ahead, nullptr);
+		r = m->spoilt ? read_mappings(&a->guest, &m->ahead, true, nullptr)
+			      : translate_mappings(&a->guest, &m->ahead, nullptr);
 	if (r < 0)
 		maps_release(&m->ahead);
 	*ret = &m->ahead;
@@ -232,9 +233,9 @@ int mappings_read_frozen(struct agent *a, struct image_maps *m, struct err *e)
 	bool recent = a->track && (a->freeze == FREEZE_POSTCOPY || a->freeze == FREEZE_PRECOPIED);
 
 	maps_init(&a->mappings->ahead);
-	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) || mappings_read(a, m) < 0 ||
-	    !are_same(m, &ahead))
-		return read_mappings(a, m, true, e);
+	if (!recent || !ahead.n || a->mappings->advised || has_binding_flags(&ahead) ||
+	    mappings_read(&a->guest, m) < 0 || !are_same(m, &ahead))
+		return read_mappings(&a->guest, m, true, e);
 	for (size_t i = 0; i < m->n; i++)
 		m->v[i].flags = ahead.v[i].flags;
 	return 0;

@@ -6,7 +6,7 @@
 #include "guest/core/agent.h"
 
 struct mappings *mappings_new(void); /* nullptr: out of memory */
-[[nodiscard]] int mappings_read(struct agent *a, struct image_maps *m); /* without their flags */
+[[nodiscard]] int mappings_read(struct guest_process *proc, struct image_maps *m); /* without their flags */
 /* With their flags, while the guest still runs. -EAGAIN: the time is up, and the next call reads on. Else *ret is valid
  * until the next of these calls; it is empty after -EIO. */
 [[nodiscard]] int mappings_look_ahead(struct agent *a, uint64_t until_ns, const struct image_maps **ret);
@@ -19,9 +19,9 @@ bool mappings_may_be_guarded(const struct agent *a);
 /* From now on, the mappings of this file within the range are left out. stub/windows.c hides its memory so. */
 void mappings_hide(struct agent *a, struct sysc_range range, uint64_t ino);
 /* Returns true if the address lies in a shared object that stays at home: see mmap/shared_objects.c. */
-bool mappings_is_shared_object(const struct agent *a, uint64_t addr);
+bool mappings_is_shared_object(const struct guest_process *proc, uint64_t addr);
 /* These functions return true if a file is about to be mapped there. Its pages must not be requested yet. */
-bool mappings_pending_in(const struct agent *a, uint64_t start, uint64_t end);
-bool mappings_pending_at(const struct agent *a, uint64_t addr);
+bool mappings_pending_in(const struct guest_process *proc, uint64_t start, uint64_t end);
+bool mappings_pending_at(const struct guest_process *proc, uint64_t addr);
 
 #endif

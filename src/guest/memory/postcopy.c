@@ -186,7 +186,7 @@ static void ask_for(struct agent *a, const struct missing_part *part, uint64_t p
 /* Home answers no request for a process that may be about to execute another program. */
 static bool begins_program(const struct agent *a)
 {
-	const struct agent_call *c = &a->threads[0]->call;
+	const struct agent_call *c = &a->guest.threads[0]->call;
 
 	return c->phase == CALL_AT_HOME && sysc_begins_program(c->nr, c->args);
 }
@@ -605,7 +605,7 @@ void postcopy_before_remap(struct agent *a, uint64_t addr, uint64_t n, uint64_t 
 	if (a->postcopy->watch && !a->postcopy->spills &&
 	    missing_add(&a->postcopy->remapped, start, start + roundup(MAX(bytes, 1), IMAGE_PAGE), start) < 0)
 		out_of_memory(a);
-	if (a->threads_n > 1)
+	if (a->guest.threads_n > 1)
 		postcopy_fetch(a, addr, n);
 }
 
@@ -619,26 +619,28 @@ void postcopy_fetch(struct agent *a, uint64_t addr, uint64_t n)
 	}
 }
 
-void postcopy_present(struct agent *a, uint64_t addr, uint64_t n)
+void postcopy_present(struct guest_process *proc, uint64_t addr, uint64_t n)
 {
 	uint64_t home, until = 0;
 
-	for (uint64_t page = addr & ~(IMAGE_PAGE - 1); a->postcopy->watch && page < addr + n; page += IMAGE_PAGE) {
-		const struct image_vma *v = maps_find(&a->b.target, page);
+	for (uint64_t page = addr & ~(IMAGE_PAGE - 1); proc->a->postcopy->watch && page < addr + n;
+	     page += IMAGE_PAGE) {
+		const struct image_vma *v = maps_find(proc->maps, page);
 		const struct missing_part *part;
 
 		if (v && v->file)
 			continue;
-		part = missing_from(&a->postcopy->missing, page);
+		part = missing_from(&proc->a->postcopy->missing, page);
 		if (part && part->start <= page)
-			ask_for(a, part, page);
-		while (a->postcopy->watch && missing_at(&a->postcopy->missing, page, &home)) {
-			if (!requests_open(a->postcopy)) /* Other memory has been moved to this address. */
-				ask_for(a, missing_from(&a->postcopy->missing, page), page);
-			wait_for_some(a);
+			ask_for(proc->a, part, page);
+		while (proc->a->postcopy->watch && missing_at(&proc->a->postcopy->missing, page, &home)) {
+			if (!requests_open(proc->a->postcopy)) /* Other memory has been moved to this address. */
+				ask_for(proc->a, missing_from(&proc->a->postcopy->missing, page), page);
+			wait_for_some(proc->a);
 		}
-		while (a->postcopy->watch && put_zero(a, page) == -EAGAIN && agent_may_retry(-EAGAIN, &until))
-			postcopy_await_change(a);
+		while (proc->a->postcopy->watch && put_zero(proc->a, page) == -EAGAIN &&
+		       agent_may_retry(-EAGAIN, &until))
+			postcopy_await_change(proc->a);
 	}
 }
 
@@ -648,17 +650,17 @@ bool postcopy_hold(struct agent *a)
 	read_events(a);
 	if (!a->postcopy->watch || !a->postcopy->track || a->postcopy->moved)
 		return false;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct tracee *t = &a->threads[i]->t;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct tracee *t = &a->guest.threads[i]->t;
 		struct regs regs;
 		struct cpu_rseq rseq = {0};
 
 		if (tracee_get_regs(t, &regs) < 0 || cpu_get_rseq(t, &rseq) < 0)
 			return false;
-		postcopy_present(a, REG_SP(&regs), sizeof(uint64_t));
-		postcopy_present(a, REG_IP(&regs) - 1, 1);
+		postcopy_present(&a->guest, REG_SP(&regs), sizeof(uint64_t));
+		postcopy_present(&a->guest, REG_IP(&regs) - 1, 1);
 		if (rseq.ptr)
-			postcopy_present(a, rseq.ptr, rseq.len);
+			postcopy_present(&a->guest, rseq.ptr, rseq.len);
 	}
 	return a->postcopy->watch;
 }
@@ -676,7 +678,7 @@ void postcopy_mark_intact(const struct agent *a, struct image_maps *m)
 
 int postcopy_give(struct agent *a, const uint8_t *body, size_t n)
 {
-	struct capture c = {.t = main_tracee(a), .maps = &a->postcopy->left, .pagemap_fd = a->pagemap};
+	struct capture c = {.t = main_tracee(a), .maps = &a->postcopy->left, .pagemap_fd = a->guest.pagemap};
 	struct wire_postcopy_request m;
 	int r = wire_postcopy_request_decode(&m, body, n);
 

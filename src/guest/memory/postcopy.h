@@ -80,7 +80,7 @@ void postcopy_finish_release(struct agent *a);
  * made is then present. After false, all memory has to be fetched. */
 bool postcopy_hold(struct agent *a);
 /* Makes one range present, so that the agent can access it. */
-void postcopy_present(struct agent *a, uint64_t addr, uint64_t n);
+void postcopy_present(struct guest_process *proc, uint64_t addr, uint64_t n);
 /* Fetches only the pages of the range that are still at home. */
 void postcopy_fetch(struct agent *a, uint64_t addr, uint64_t n);
 /* Sets VMA_INTACT for the image, after postcopy_hold(). */

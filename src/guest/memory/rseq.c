@@ -5,12 +5,12 @@
 
 static constexpr uint64_t SECTION_AT = 8; /* struct rseq has its field rseq_cs at this offset. */
 
-static void fetch_section(struct agent *a, const struct cpu_rseq *rseq)
+static void fetch_section(struct guest_process *proc, const struct cpu_rseq *rseq)
 {
 	uint64_t section;
 
-	if (rseq->ptr && agent_mem_read(a, rseq->ptr + SECTION_AT, &section, sizeof(section)) == 0 && section)
-		agent_mem_fetch(a, section, CPU_RSEQ_SECTION);
+	if (rseq->ptr && agent_mem_read(proc, rseq->ptr + SECTION_AT, &section, sizeof(section)) == 0 && section)
+		agent_mem_fetch(proc, section, CPU_RSEQ_SECTION);
 }
 
 void rseq_fetch_section(struct guest_thread *g)
@@ -18,7 +18,7 @@ void rseq_fetch_section(struct guest_thread *g)
 	struct cpu_rseq rseq;
 
 	if (cpu_get_rseq(&g->t, &rseq) == 0)
-		fetch_section(g->a, &rseq);
+		fetch_section(g->proc, &rseq);
 }
 
 int rseq_abort_section(struct guest_thread *g, struct regs *regs)
@@ -28,7 +28,7 @@ int rseq_abort_section(struct guest_thread *g, struct regs *regs)
 
 	if (r < 0)
 		return r;
-	fetch_section(g->a, &rseq);
+	fetch_section(g->proc, &rseq);
 	return cpu_rseq_abort(&g->t, &rseq, regs);
 }
 

@@ -55,9 +55,9 @@ static bool may_look_unasked(const struct agent *a)
 
 void unmapped_note_size(struct agent *a, uint64_t bytes)
 {
-	if (a->maker || (unmapped.pid == a->home_pid && unmapped.bytes == bytes) || !may_look_unasked(a))
+	if ((unmapped.pid == a->guest.home_pid && unmapped.bytes == bytes) || !may_look_unasked(a))
 		return;
-	unmapped.pid = a->home_pid;
+	unmapped.pid = a->guest.home_pid;
 	unmapped.bytes = bytes;
 	unmapped.state = LOOKS_NOW;
 }
@@ -78,7 +78,7 @@ bool unmapped_is_due(void)
 static int list_needed(struct agent *a, struct image_maps *ret)
 {
 	_cleanup_(maps_release) struct image_maps now = {0};
-	int r = mappings_read(a, &now);
+	int r = mappings_read(&a->guest, &now);
 
 	for (size_t i = 0; r == 0 && i < now.n; i++) {
 		const struct image_vma *v = &now.v[i];
@@ -86,8 +86,8 @@ static int list_needed(struct agent *a, struct image_maps *ret)
 		if (v->file || (v->flags & (VMA_NAMELESS | VMA_VDSO | VMA_VVAR)))
 			r = maps_append(ret, v);
 	}
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n; i++) {
+		const struct agent_call *c = &a->guest.threads[i]->call;
 
 		if (c->phase == CALL_AT_HOME && c->is == SYSC_IS_MAP)
 			r = maps_replace(ret, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
@@ -163,7 +163,7 @@ int unmapped_tell(struct agent *a)
 	else if (!a->family->shares)
 		log_some(LOG_WARN_,
 			 "guest %d: its mappings cannot be listed, so home keeps the files that it has unmapped",
-			 a->home_pid);
+			 a->guest.home_pid);
 	r = wire_unmapped_encode(&m, link_out(a->link));
 	return r < 0 ? r : agent_send(a);
 }

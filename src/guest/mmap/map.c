@@ -89,7 +89,7 @@ static uint64_t room_nearby(struct agent *a, uint64_t len)
 	for (int i = 0; nearby.times && i < ROOM_STEPS && end >= len + HINT_MIN; i++) {
 		struct image_vma v;
 
-		if (agent_query_mapping(a, end - len, &v) < 0 || mappings_pending_in(a, end - len, end))
+		if (agent_query_mapping(&a->guest, end - len, &v) < 0 || mappings_pending_in(&a->guest, end - len, end))
 			return 0;
 		if (v.start >= end) {
 			nearby.times--;
@@ -125,8 +125,8 @@ static int choose_address(struct guest_thread *g, const uint64_t args[6], uint64
 	maps_init(&m);
 	r = maps_read(&m, main_tracee(a)->pid, false, nullptr);
 	/* The ranges that other threads are about to map are not free either. */
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
-		const struct agent_call *c = &a->threads[i]->call;
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n; i++) {
+		const struct agent_call *c = &a->guest.threads[i]->call;
 
 		if (call_is_pending_map(c))
 			r = maps_replace(&m, &(struct image_vma){.start = c->args[0], .end = c->args[0] + c->args[1]});
@@ -190,7 +190,7 @@ int agent_mapped(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (!g || !call_is_pending_map(&g->call) || g->call.seq != m.seq)
 		return -EPROTO;
 	if (!m.file || m.file >> BUILD_FILE_BITS)
@@ -220,7 +220,7 @@ static int map_range(struct guest_thread *g, int *ret)
 	uint64_t prot = c->args[2] & (PROT_READ | PROT_WRITE | PROT_EXEC);
 	uint64_t offset = ((uint64_t)c->file << BUILD_FILE_SHIFT) | c->args[5];
 	uint64_t flags = MAP_PRIVATE | (c->args[3] & MAP_NORESERVE) | (c->replaces ? MAP_FIXED : MAP_FIXED_NOREPLACE_);
-	bool alone = a->threads_n == 1, mapped;
+	bool alone = a->guest.threads_n == 1, mapped;
 	struct uffdio_register reg = {
 	    .range = {c->args[0], c->args[1]},
 	    .mode = UFFDIO_REGISTER_MODE_MISSING | (a->track ? UFFDIO_REGISTER_MODE_WP : 0),
@@ -232,7 +232,7 @@ static int map_range(struct guest_thread *g, int *ret)
 		r = inject_call(g, ret, SYS_mmap, c->args[0], c->args[1], alone ? prot : PROT_NONE, flags,
 				(uint64_t)a->b.memfd, offset);
 	mapped = r == 0 && *ret == 0;
-	if (mapped && ioctl(a->uffd, UFFDIO_REGISTER, &reg) < 0)
+	if (mapped && ioctl(a->guest.uffd, UFFDIO_REGISTER, &reg) < 0)
 		*ret = -errno;
 	if (r == 0 && *ret == 0 && !alone)
 		r = inject_call(g, ret, SYS_mprotect, c->args[0], c->args[1], prot, 0, 0, 0);
@@ -290,9 +290,9 @@ int agent_map_end(struct guest_thread *g, int64_t ret)
 		return -EPROTO;
 	mappings_note_file(a);
 	unmapped_note_file(a);
-	r = ret < 0 ? answer_error(answer_value(a, g->call.id, ret)) : map_here(g);
+	r = ret < 0 ? answer_error(answer_value(&a->guest, g->call.id, ret)) : map_here(g);
 	/* Threads that have faulted meanwhile fault again. */
-	(void)ioctl(a->uffd, UFFDIO_WAKE, &range);
+	(void)ioctl(a->guest.uffd, UFFDIO_WAKE, &range);
 	if (ret < 0)
 		return r;
 	if (r < 0 && g->t.stop != TRACEE_ENDED)

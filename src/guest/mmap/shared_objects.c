@@ -130,8 +130,8 @@ static bool uses_robust_mutex(struct guest_thread *g)
 
 	if (syscall(SYS_get_robust_list, g->t.pid, &list, &len) < 0)
 		return true;
-	return list && (agent_mem_read(g->a, (uintptr_t)list, &head, sizeof(head)) < 0 ||
-			mappings_is_shared_object(g->a, (uintptr_t)head.list_op_pending));
+	return list && (agent_mem_read(g->proc, (uintptr_t)list, &head, sizeof(head)) < 0 ||
+			mappings_is_shared_object(g->proc, (uintptr_t)head.list_op_pending));
 }
 
 static bool home_can_make(struct guest_thread *g)
@@ -208,7 +208,7 @@ int object_fault(struct guest_thread *g)
 	int r;
 
 	if (g->t.stop != TRACEE_SIGNAL || g->t.sig != SIGSEGV || g->t.info.si_code != SEGV_ACCERR ||
-	    !mappings_is_shared_object(g->a, (uintptr_t)g->t.info.si_addr))
+	    !mappings_is_shared_object(g->proc, (uintptr_t)g->t.info.si_addr))
 		return 0;
 	loop_arrived(g->a->loop, 0);
 	r = make_access(g);
@@ -218,7 +218,8 @@ int object_fault(struct guest_thread *g)
 int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_object_accessed m;
-	struct guest_thread *g = wire_object_accessed_decode(&m, body, n) < 0 ? nullptr : thread_of_tid(a, m.tid);
+	struct guest_thread *g = wire_object_accessed_decode(&m, body, n) < 0 ? nullptr
+									      : thread_of_tid(&a->guest, m.tid);
 	int r;
 
 	if (!g || g->phase != THREAD_REMOTE_ACCESS)
@@ -236,7 +237,8 @@ int object_accessed(struct agent *a, const uint8_t *body, size_t n)
 int semaphore_words(struct agent *a, const uint8_t *body, size_t n)
 {
 	struct wire_semaphore_words m;
-	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? nullptr : thread_of_tid(a, m.tid);
+	const struct guest_thread *g = wire_semaphore_words_decode(&m, body, n) < 0 ? nullptr
+										    : thread_of_tid(&a->guest, m.tid);
 	struct shared_objects *told = a->objects;
 
 	if (!g)

@@ -60,7 +60,7 @@ static int send_fail(struct agent *a, const struct err *e)
 
 	if (wire_image_fail_encode(&m, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, 1, "process %d could not be built: %s", a->home_pid, e->text);
+	agent_end(a, 1, "process %d could not be built: %s", a->guest.home_pid, e->text);
 }
 
 /* What has to be read before the guest runs is read while GO is under way. */
@@ -79,8 +79,8 @@ int arrive_image(struct agent *a, const struct wire_header *h, const uint8_t *bo
 		    ? err_reason(&e, REASON_FAULT, -EIO, "fault point guest-image")
 		    : builder_frame(&a->b, h, body, &e);
 
-	if ((r == 1 && sparse_check(a->pagemap, &a->b.target, &e) < 0) ||
-	    (r == 0 && h->type == WIRE_IMAGE_AHEAD && sparse_check(a->pagemap, &a->b.ahead, &e) < 0))
+	if ((r == 1 && sparse_check(a->guest.pagemap, &a->b.target, &e) < 0) ||
+	    (r == 0 && h->type == WIRE_IMAGE_AHEAD && sparse_check(a->guest.pagemap, &a->b.ahead, &e) < 0))
 		r = e.code;
 	if (r == 1) {
 		r = agent_built(a, &e);

@@ -38,8 +38,8 @@ static int capture_threads(struct agent *a, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		r = capture_thread(&g->t, g->image, e);
 		if (r < 0)
@@ -53,14 +53,15 @@ static int capture_threads(struct agent *a, struct err *e)
 
 static int send_image(struct agent *a, struct capture *c, struct err *e)
 {
-	struct image_threads threads = {.v = calloc(a->threads_n, sizeof(struct image_thread *)), .n = a->threads_n};
+	struct image_threads threads = {.v = calloc(a->guest.threads_n, sizeof(struct image_thread *)),
+					.n = a->guest.threads_n};
 	int r;
 
 	if (!threads.v)
 		return err_set(e, -ENOMEM, "out of memory");
 	agent_cpu_note(a);
 	for (size_t i = 0; i < threads.n; i++)
-		threads.v[i] = a->threads[i]->image;
+		threads.v[i] = a->guest.threads[i]->image;
 	c->patience_ns = agent_link_frozen_timeout_ns(a); /* to give up is to lose the process */
 	r = spill_send_list(a);
 	if (r == 0)
@@ -75,7 +76,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 	struct tracee *t = main_tracee(a);
 	struct image_head *h = &a->b.head;
 	struct image_maps m;
-	struct capture c = {.t = t, .maps = &m, .pagemap_fd = a->pagemap, .track = a->track, .batch = a->batch};
+	struct capture c = {.t = t, .maps = &m, .pagemap_fd = a->guest.pagemap, .track = a->track, .batch = a->batch};
 	struct proc_stat st;
 	int64_t brk;
 	int r;
@@ -100,7 +101,7 @@ static int capture_guest(struct agent *a, bool held, struct err *e)
 		r = spill_send_pages(a, &m, a->freeze == FREEZE_SPILL_ALL);
 	} else if (r == 0) {
 		h->mm.brk = (uint64_t)brk;
-		sparse_mark(&m, t->pid, a->pagemap);
+		sparse_mark(&m, t->pid, a->guest.pagemap);
 		c.brought = a->track ? nullptr : &a->b.brought;
 		c.unguarded = !mappings_may_be_guarded(a);
 		c.ahead = a->freeze == FREEZE_PRECOPIED ? &a->precopy : nullptr;
@@ -125,9 +126,9 @@ void agent_give_image(struct agent *a)
 
 	if (a->spill->of_maker)
 		agent_end(a, 1, "process %d cannot leave, as it has the memory of its parent, which spills",
-			  a->home_pid);
-	for (size_t i = 0; i < a->threads_n; i++)
-		rseq_fetch_section(a->threads[i]);
+			  a->guest.home_pid);
+	for (size_t i = 0; i < a->guest.threads_n; i++)
+		rseq_fetch_section(a->guest.threads[i]);
 	held = a->freeze == FREEZE_HELD && postcopy_hold(a);
 	if (!held)
 		postcopy_finish(a);
@@ -149,9 +150,9 @@ void agent_give_image(struct agent *a)
 	a->link_heard_ns = clock_mono_ns(); /* sending may have taken long */
 	a->freeze = 0;
 	a->home_asked = false;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		a->threads[i]->settled = 0;
-		a->threads[i]->reissue.place = REISSUE_NONE;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		a->guest.threads[i]->settled = 0;
+		a->guest.threads[i]->reissue.place = REISSUE_NONE;
 	}
 	a->state = AGENT_FROZEN;
 }
@@ -160,8 +161,8 @@ void agent_freeze(struct agent *a, enum freeze_kind how)
 {
 	a->freeze = how;
 	a->loans_due = true;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		prompt_raise(g->t.pid, nullptr);
 		if (g->t.stop == TRACEE_RUNNING && g->phase != THREAD_EXITING && tracee_interrupt(&g->t) < 0) {
@@ -175,7 +176,7 @@ int agent_resume(struct agent *a)
 {
 	int r;
 
-	actions_forget(a); /* A handler may have been about to start at home. */
+	actions_forget(&a->guest); /* A handler may have been about to start at home. */
 	a->postcopy->leaves = false;
 	if (a->state == AGENT_RUNNING && a->freeze)
 		return agent_cancel_freeze(a);

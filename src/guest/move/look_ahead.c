@@ -65,7 +65,7 @@ static void on_turn(void *arg)
 
 	a->look_ahead->timer = r == -EAGAIN ? loop_add_timer(a->loop, 0, on_turn, a) : nullptr;
 	if (r < 0 && !a->look_ahead->timer)
-		agent_end(a, 1, "the mappings of guest %d cannot be sent ahead: %s", a->home_pid, strerror(-r));
+		agent_end(a, 1, "the mappings of guest %d cannot be sent ahead: %s", a->guest.home_pid, strerror(-r));
 }
 
 int look_ahead_finish(struct agent *a)

@@ -38,7 +38,7 @@ static void send_again(struct agent *a, uint64_t page)
 	struct uffdio_writeprotect open = {.range = {page, IMAGE_PAGE}};
 	uint64_t until = 0;
 
-	while (ioctl(a->precopy.held ? a->postcopy->uffd : a->uffd, UFFDIO_WRITEPROTECT, &open) < 0 &&
+	while (ioctl(a->precopy.held ? a->postcopy->uffd : a->guest.uffd, UFFDIO_WRITEPROTECT, &open) < 0 &&
 	       agent_may_retry(-errno, &until))
 		postcopy_await_change(a);
 }
@@ -65,27 +65,28 @@ void precopy_replied(struct guest_thread *g)
 
 int precopy_begin(struct agent *a, const struct image_maps *maps)
 {
-	struct capture c = {.t = main_tracee(a), .maps = maps, .pagemap_fd = a->pagemap, .track = a->track};
+	struct capture c = {.t = main_tracee(a), .maps = maps, .pagemap_fd = a->guest.pagemap, .track = a->track};
 	int r;
 
 	postcopy_finish_release(a);
 	if (a->postcopy->watch)
 		c.track = a->postcopy->track && !a->postcopy->moved;
-	r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->uffd, a->link);
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++) { /* Files that are about to be mapped are left out. */
-		const struct agent_call *call = &a->threads[i]->call;
+	r = capture_choose(&c, &a->precopy, a->postcopy->watch ? -1 : a->guest.uffd, a->link);
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n;
+	     i++) { /* Files that are about to be mapped are left out. */
+		const struct agent_call *call = &a->guest.threads[i]->call;
 
 		if (call->phase == CALL_AT_HOME && call->is == SYSC_IS_MAP)
 			r = capture_ahead_without(&a->precopy, call->args[0], call->args[0] + call->args[1]);
 	}
-	a->files_covered = true;
+	a->guest.files_covered = true;
 	a->postcopy->leaves = a->postcopy->watch && a->precopy.maps.n;
 	return r < 0 ? r : agent_send(a);
 }
 
 int precopy_next(struct agent *a)
 {
-	struct capture c = {.t = main_tracee(a), .pagemap_fd = a->pagemap, .batch = a->batch};
+	struct capture c = {.t = main_tracee(a), .pagemap_fd = a->guest.pagemap, .batch = a->batch};
 	struct err e = {0};
 	bool paced = a->precopy.state == AHEAD_PACED;
 	int r;

@@ -82,7 +82,7 @@ static pid_t clone_with_pid(pid_t wanted)
 static int make_child(struct agent *a, struct err *e)
 {
 	_cleanup_close_ int mine = -1;
-	int *const uffds[] = {&a->uffd, &a->postcopy->uffd, &a->spill->uffd};
+	int *const uffds[] = {&a->guest.uffd, &a->postcopy->uffd, &a->spill->uffd};
 	uint64_t deadline = clock_mono_ns() + PREPARE_NS;
 	uid_t uid = fence_choose_uid();
 	int pair[2];
@@ -91,17 +91,18 @@ static int make_child(struct agent *a, struct err *e)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
 		return err_set(e, -errno, "a socket pair cannot be made: %s", strerror(errno));
 	mine = pair[0];
-	pid = clone_with_pid(a->home_pid);
+	pid = clone_with_pid(a->guest.home_pid);
 	if (pid == 0)
 		fence_child(a->memfd, pair[1], uid);
 	(void)close(pair[1]);
-	if (pid > 0 && !thread_add(a, a->home_pid, pid))
+	if (pid > 0 && !thread_add(&a->guest, a->guest.home_pid, pid))
 		return err_set(e, -ENOMEM, "out of memory");
 	if (pid < 0 && errno == EINVAL) /* before Linux 6.14 */
 		return err_reason(e, REASON_NODE_NO_KERNEL, -EINVAL,
-				  "pid %d cannot be had on this node: kernel.pid_max is lower there", a->home_pid);
+				  "pid %d cannot be had on this node: kernel.pid_max is lower there",
+				  a->guest.home_pid);
 	if (pid < 0)
-		return err_set(e, -errno, "pid %d cannot be had on this node: %s", a->home_pid, strerror(errno));
+		return err_set(e, -errno, "pid %d cannot be had on this node: %s", a->guest.home_pid, strerror(errno));
 	return fence_await(mine, uffds, deadline, e);
 }
 
@@ -139,7 +140,7 @@ static int uffd_api(struct agent *a, struct err *e)
 	for (; r < 0 && i < ARRAY_SIZE(features); i++) {
 		struct uffdio_api api = {.api = UFFD_API, .features = features[i]};
 
-		r = ioctl(a->uffd, UFFDIO_API, &api);
+		r = ioctl(a->guest.uffd, UFFDIO_API, &api);
 		a->track = r == 0 && (features[i] & AGENT_TRACK);
 		a->family->forks &= r < 0 || features[i];
 	}
@@ -228,7 +229,7 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 		return err_set(e, -errno, "a pid namespace cannot be made: %s", fence_namespace_error(errno));
 	r = futex_timeout_prepare(a);
 	if (r < 0)
-		log_info("each wait of guest %d until a point in time costs three stops: %s", a->home_pid,
+		log_info("each wait of guest %d until a point in time costs three stops: %s", a->guest.home_pid,
 			 strerror(-r));
 	pid_t init = fork();
 
@@ -252,9 +253,9 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 	(void)munmap(closed, IMAGE_PAGE);
 	if (r < 0)
 		return r;
-	a->pagemap = pages_open(main_tracee(a)->pid);
-	if (a->pagemap < 0)
-		return err_set(e, a->pagemap, "the guest's pagemap: %s", strerror(-a->pagemap));
+	a->guest.pagemap = pages_open(main_tracee(a)->pid);
+	if (a->guest.pagemap < 0)
+		return err_set(e, a->guest.pagemap, "the guest's pagemap: %s", strerror(-a->guest.pagemap));
 	r = leave_namespaces(a);
 	if (r == 0)
 		r = family_prepare(a);
@@ -266,7 +267,7 @@ int agent_prepare(struct agent *a, struct err *ret_drawback, struct err *e)
 		return err_set(e, -errno, "no memory for sending it on: %s", strerror(errno));
 	if (rights_keep(OWN_AGENT) < 0)
 		return err_set(e, -EPERM, "the agent cannot drop its privilege");
-	if (builder_init_fresh(&a->b, main_tracee(a), FENCE_MEMFD, a->uffd, a->track) < 0)
+	if (builder_init_fresh(&a->b, main_tracee(a), FENCE_MEMFD, a->guest.uffd, a->track) < 0)
 		return err_set(e, -ENOTSUP, "the prepared guest cannot be driven");
 	note_drawback(a, for_ids, ret_drawback);
 	return own_filter_enter(OWN_AGENT, e) < 0 ? e->code : 0;

@@ -237,8 +237,8 @@ int agent_run(struct agent *a)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++)
-		r = run_thread(a->threads[i]);
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n; i++)
+		r = run_thread(a->guest.threads[i]);
 	if (r == 0)
 		a->state = AGENT_RUNNING;
 	return r;

@@ -18,7 +18,7 @@
 
 /* The call's struct is read only once, as another thread may change the guest's memory meanwhile. */
 struct given {
-	struct agent *a;
+	struct guest_process *proc;
 	uint64_t at;
 	struct sigframe_action action;
 };
@@ -28,7 +28,7 @@ static int read_given(void *ctx, uint64_t addr, void *p, size_t n)
 	const struct given *v = ctx;
 
 	if (addr != v->at || n != sizeof(v->action))
-		return agent_mem_read(v->a, addr, p, n);
+		return agent_mem_read(v->proc, addr, p, n);
 	memcpy(p, &v->action, n);
 	return 0;
 }
@@ -37,7 +37,7 @@ static bool is_writable(void *ctx, uint64_t addr, size_t n)
 {
 	const struct given *v = ctx;
 
-	return agent_mem_writable(v->a, addr, n);
+	return agent_mem_writable(v->proc, addr, n);
 }
 
 static bool has_valid_args(const uint64_t args[6])
@@ -49,41 +49,41 @@ int action_change(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const uint64_t *args = call_args(req);
 	unsigned sig = (unsigned)args[0];
-	struct agent *a = g->a;
+	struct guest_process *proc = g->proc;
 	struct sigframe_action new;
 
-	if (!has_valid_args(args) || !args[1] || agent_mem_read(a, args[1], &new, sizeof(new)) < 0)
+	if (!has_valid_args(args) || !args[1] || agent_mem_read(proc, args[1], &new, sizeof(new)) < 0)
 		return CALL_PASSES;
 	if (!action_may_change(sig))
-		return answer_value(a, req->id, -EINVAL);
-	if (!action_can_wait(a, sig, &new))
+		return answer_value(proc, req->id, -EINVAL);
+	if (!action_can_wait(proc, sig, &new))
 		return CALL_PASSES;
-	if (args[2] && answer_write(a, (struct answer_out){args[2], action_of(a, sig), sizeof(new)}) < 0)
+	if (args[2] && answer_write(proc, (struct answer_out){args[2], action_of(proc, sig), sizeof(new)}) < 0)
 		return CALL_PASSES;
-	(void)action_note(a, sig, &new);
-	return answer_value(a, req->id, 0);
+	(void)action_note(proc, sig, &new);
+	return answer_value(proc, req->id, 0);
 }
 
 int action_call(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	const uint64_t *args = call_args(req);
 	unsigned sig = (unsigned)args[0];
-	struct agent *a = g->a;
-	struct given v = {.a = a, .at = args[1]};
+	struct guest_process *proc = g->proc;
+	struct given v = {.proc = proc, .at = args[1]};
 	const struct sysc_memory mem = {read_given, nullptr, &v, is_writable};
 	int r;
 
 	if (call_is(req) != SYSC_IS_SIGACTION || !has_valid_args(args))
 		return CALL_PASSES;
-	if (v.at && agent_mem_read(a, v.at, &v.action, sizeof(v.action)) < 0)
+	if (v.at && agent_mem_read(proc, v.at, &v.action, sizeof(v.action)) < 0)
 		return CALL_PASSES;
-	if (action_is_known(a, sig) && (!v.at || action_is_unchanged(a, sig, &v.action))) {
-		const struct answer_out old = {args[2], action_of(a, sig), args[2] ? sizeof(v.action) : 0};
+	if (action_is_known(proc, sig) && (!v.at || action_is_unchanged(proc, sig, &v.action))) {
+		const struct answer_out old = {args[2], action_of(proc, sig), args[2] ? sizeof(v.action) : 0};
 
-		return answer_give(a, req->id, &(struct answer){.out = old});
+		return answer_give(proc, req->id, &(struct answer){.out = old});
 	}
-	buf_clear(&a->segments);
-	if (sysc_request(SYS_rt_sigaction, args, &mem, &a->segments) != SYSC_FORWARD)
+	buf_clear(&proc->segments);
+	if (sysc_request(SYS_rt_sigaction, args, &mem, &proc->segments) != SYSC_FORWARD)
 		return CALL_PASSES;
 	action_note_call(g, sig, &v.action, v.at != 0);
 	r = agent_forward(g, req);

@@ -51,7 +51,7 @@ int cpu_fault_prepare(struct agent *a, struct err *e)
 
 static struct sigframe_memory frame_memory(struct agent *a)
 {
-	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
+	return (struct sigframe_memory){agent_mem_read, agent_mem_write, &a->guest};
 }
 
 /* Of the registers only those of a restartable sequence's end may change. */
@@ -106,7 +106,7 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 	struct image_maps now;
 	bool is;
 
-	if (a->threads_n == 1 || !v || !v->file)
+	if (a->guest.threads_n == 1 || !v || !v->file)
 		return false;
 	maps_init(&now);
 	is = maps_read(&now, main_tracee(a)->pid, false, nullptr) < 0 ||
@@ -118,7 +118,7 @@ static bool is_open_now(struct agent *a, uint64_t addr, uint32_t need)
 /* Would the same instruction, at home, get the same signal, with the same values? */
 static bool same_at_home(struct guest_thread *g, uint64_t ip, const siginfo_t *info, const struct sigframe_trap *t)
 {
-	const struct trap_code code = {agent_read_code, g->a, ip};
+	const struct trap_code code = {agent_read_code, g->proc, ip};
 	uint64_t addr = (uintptr_t)info->si_addr;
 	uint32_t need = trap_page_access(t);
 

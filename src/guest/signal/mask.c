@@ -21,7 +21,7 @@ static bool note_change(struct guest_thread *g, const __u64 *args)
 	int how = args[1] ? (int)args[0] : SIG_BLOCK;
 	uint64_t set = 0;
 
-	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(g->a, args[1], &set, sizeof(set)) < 0))
+	if (args[3] != KERNEL_SIGSET_BYTES || (args[1] && agent_mem_read(g->proc, args[1], &set, sizeof(set)) < 0))
 		return false;
 	g->mask.keeps = how == SIG_BLOCK ? ~0ULL : how == SIG_UNBLOCK ? ~set : 0;
 	g->mask.adds = how == SIG_UNBLOCK ? 0 : set & ~NEVER_BLOCKED;
@@ -52,14 +52,14 @@ int mask_call(struct guest_thread *g, const struct seccomp_notif *req)
 		return 0;
 	}
 	/* A shell asks for each line that it reads, and direct files bring no windows. */
-	r = !args[1] && loans_have_direct(g->a) && g->a->threads_n == 1 && !g->a->maker ? windows_prepare(g, req) : 0;
+	r = !args[1] && loans_have_direct(g->a) && g->proc->threads_n == 1 ? windows_prepare(g, req) : 0;
 	if (r != 0)
 		return r;
-	if (args[2] && answer_write(g->a, (struct answer_out){args[2], &mask, sizeof(mask)}) < 0)
+	if (args[2] && answer_write(g->proc, (struct answer_out){args[2], &mask, sizeof(mask)}) < 0)
 		return 0;
 	g->mask.set = mask_after(g);
 	loans_show_signals(g, req, g->mask.set != mask);
-	return answer_value(g->a, req->id, 0);
+	return answer_value(g->proc, req->id, 0);
 }
 
 void mask_replied(struct guest_thread *g, int64_t ret)
@@ -69,7 +69,7 @@ void mask_replied(struct guest_thread *g, int64_t ret)
 	if (g->call.is != SYSC_IS_SIGMASK || g->mask.state == MASK_UNKNOWN)
 		return;
 	if (ret == 0 && g->mask.state == MASK_ASKED)
-		ret = agent_mem_read(g->a, g->call.args[2], &g->mask.set, sizeof(g->mask.set));
+		ret = agent_mem_read(g->proc, g->call.args[2], &g->mask.set, sizeof(g->mask.set));
 	g->mask.set = mask_after(g);
 	g->mask.state = ret == 0 ? MASK_KNOWN : MASK_UNKNOWN;
 }

@@ -34,7 +34,7 @@
 
 static struct sigframe_memory frame_memory(struct agent *a)
 {
-	return (struct sigframe_memory){agent_mem_read, agent_mem_write, a};
+	return (struct sigframe_memory){agent_mem_read, agent_mem_write, &a->guest};
 }
 
 static void append_signal(struct guest_signal **list, struct guest_signal *s)
@@ -75,7 +75,7 @@ int signal_receive(struct agent *a, const uint8_t *body, size_t n, struct guest_
 
 	if (r < 0)
 		return r;
-	g = thread_of_tid(a, m.tid); /* home gives none to a thread that is not born here */
+	g = thread_of_tid(&a->guest, m.tid); /* home gives none to a thread that is not born here */
 	if (!g || m.info.len != sizeof(s->signal.info))
 		return -EPROTO;
 	s = calloc(1, sizeof(*s));
@@ -88,7 +88,7 @@ int signal_receive(struct agent *a, const uint8_t *body, size_t n, struct guest_
 	s->signal.mask = m.mask;
 	memcpy(&signo, m.info.data, sizeof(signo));
 	if (m.flags & SA_RESETHAND)
-		action_forget(a, signo);
+		action_forget(&a->guest, signo);
 	agent_clock_heard(a, m.home_mono_ns);
 	return queue_signal(g, s, ret_ready);
 }
@@ -131,7 +131,7 @@ int signal_return(struct guest_thread *g, const struct seccomp_notif *req)
 		return 0;
 	memset(ask.data.args, 0, sizeof(ask.data.args));
 	ask.data.args[0] = mask;
-	buf_clear(&g->a->segments);
+	buf_clear(&g->proc->segments);
 	r = agent_forward(g, &ask);
 	return r < 0 ? r : 1;
 }
@@ -206,7 +206,7 @@ int signals_begin(struct guest_thread *g)
 		g->signal = SIGNAL_FAULT_HANDLED;
 	r = take_context(g, c, &code);
 	if (r == -ENOEXEC)
-		agent_end(g->a, 1, "guest %d uses registers that the CPU of its home lacks", g->a->home_pid);
+		agent_end(g->a, 1, "guest %d uses registers that the CPU of its home lacks", g->proc->home_pid);
 	if (r == 0 && g->signal == SIGNAL_RETURNS) {
 		/* The frame has all of it but the thread's pointer, which stays. */
 		struct regs now = c->regs;

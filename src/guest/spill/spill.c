@@ -277,7 +277,8 @@ static int send_range(struct round *r, const struct image_maps *m, uint64_t star
 
 	for (size_t i = maps_above(m->v, m->n, sizeof(*m->v), start); k == 0 && i < m->n && m->v[i].start < end; i++) {
 		if (watch_mapping(r->a, m, i))
-			k = pages_each(r->a->pagemap, MAX(start, m->v[i].start), MIN(end, m->v[i].end), send_run, r);
+			k = pages_each(r->a->guest.pagemap, MAX(start, m->v[i].start), MIN(end, m->v[i].end), send_run,
+				       r);
 	}
 	return k;
 }
@@ -288,9 +289,9 @@ static int send_round(struct round *r, const struct image_maps *m)
 	uint64_t hand = a->spill->hand;
 	int k = note_slots(r);
 
-	for (size_t i = 0; k == 0 && i < a->threads_n; i++)
-		k = note_thread(r, m, a->threads[i]->image);
-	a->files_covered = true;
+	for (size_t i = 0; k == 0 && i < a->guest.threads_n; i++)
+		k = note_thread(r, m, a->guest.threads[i]->image);
+	a->guest.files_covered = true;
 	if (k == 0)
 		k = send_range(r, m, hand, IMAGE_TASK_END);
 	if (k == 0)

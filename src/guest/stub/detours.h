@@ -15,7 +15,7 @@ typedef bool (*short_call_fn)(struct agent *a, unsigned nr, const uint64_t args[
 /* The thread has stopped: it leaves the stub, and a fault in there is left to the call to report. */
 [[nodiscard]] int detours_stopped(struct guest_thread *g, short_call_fn repeats);
 /* Hides the stub and the detours from a signal handler, or from home. */
-void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats);
+void detours_hide(struct guest_process *proc, struct regs *regs, short_call_fn repeats);
 [[nodiscard]] int detours_remove(struct agent *a); /* all threads stand, and their registers point to none */
 
 #endif

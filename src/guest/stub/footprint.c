@@ -78,16 +78,21 @@ uint64_t footprint_look(struct agent *a)
 	_cleanup_free_ char *status = nullptr;
 
 	if (proc_read_status_text(main_tracee(a)->pid, &status) < 0)
-		return a->maker ? 0 : had.peak << 10;
-	if (a->maker) /* a child of fork() gets no windows */
-		return read_figure(status, "VmHWM") << 10;
+		return had.peak << 10;
 	note_status(a, status);
 	return had.peak << 10;
 }
 
+uint64_t footprint_of_young(pid_t pid)
+{
+	_cleanup_free_ char *status = nullptr;
+
+	return proc_read_status_text(pid, &status) < 0 ? 0 : read_figure(status, "VmHWM") << 10;
+}
+
 void footprint_mend(const struct agent *a, char *status)
 {
-	if (a->maker || !windows_size(a))
+	if (!windows_size(a))
 		return;
 	note_status(a, status);
 	lower_figure(status, "VmRSS", read_without(status, "VmRSS", had.windows));

@@ -7,6 +7,8 @@
 
 uint64_t footprint_look(struct agent *a); /* returns the most that it has had here, in bytes */
 void footprint_mend(const struct agent *a, char *status); /* the text of its /proc/PID/status, just read */
+/* Returns the peak of a young child of fork() in bytes, or 0. Such a child has no windows. */
+uint64_t footprint_of_young(pid_t pid);
 void footprint_forget(void); /* in the agent of a child */
 
 #endif

@@ -147,10 +147,10 @@ uint64_t windows_resident(const struct agent *a)
 
 	if (!windows_table(a))
 		return 0;
-	(void)!pages_clean(a->pagemap, GUEST_AT, at, add_pages, &bytes);
+	(void)!pages_clean(a->guest.pagemap, GUEST_AT, at, add_pages, &bytes);
 	for (uint64_t used = a->windows->used; used; used >>= 1, at += RING_BYTES) {
 		if (used & 1)
-			(void)!pages_clean(a->pagemap, at, at + RING_BYTES, add_pages, &bytes);
+			(void)!pages_clean(a->guest.pagemap, at, at + RING_BYTES, add_pages, &bytes);
 	}
 	return bytes;
 }
@@ -207,8 +207,8 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	struct agent *a = g->a;
 	int r;
 
-	if (!MACHINE_CODE || make_memory(a) < 0 || a->windows->state != WINDOWS_NONE || !family_has_memory_alone(a) ||
-	    a->cloning)
+	if (!MACHINE_CODE || make_memory(a) < 0 || a->windows->state != WINDOWS_NONE ||
+	    !family_has_memory_alone(&a->guest) || a->cloning)
 		return 0;
 	a->windows->state = WINDOWS_IMPOSSIBLE;
 	/* The mapping would count against the program's limit. */
@@ -216,7 +216,7 @@ int windows_prepare(struct guest_thread *g, const struct seccomp_notif *req)
 	    : a->clock->page && agent_own_call(a) ? hand_over(a, req->id)
 						  : -ENOTSUP;
 	if (r < 0) {
-		log_info("guest %d gets no windows, the agent answers each read and write: %s", a->home_pid,
+		log_info("guest %d gets no windows, the agent answers each read and write: %s", a->guest.home_pid,
 			 strerror(-r));
 		return 0;
 	}
@@ -244,7 +244,7 @@ static bool lock_closed(struct agent *a, const struct seccomp_notif *req, unsign
 {
 	struct window *w = windows_table(a);
 
-	return w && a->windows->opened[i].at < 0 && family_has_memory_alone(a) &&
+	return w && a->windows->opened[i].at < 0 && family_has_memory_alone(&a->guest) &&
 	       detour_add(a, req->data.instruction_pointer, (uint32_t)req->data.nr) &&
 	       !atomic_exchange_explicit(&w[i].busy, 1, memory_order_acquire);
 }

@@ -48,7 +48,7 @@ int barriers_call(struct guest_thread *g, const struct seccomp_notif *req)
 	int r;
 
 	if (barriers == BARRIERS_HERE && is_barrier(req->data.args[0], req->data.args[1]))
-		return answer_by_kernel(g->a, req->id);
+		return answer_by_kernel(g->proc, req->id);
 	if (barriers == BARRIERS_AT_HOME)
 		return CALL_PASSES;
 	r = agent_forward(g, req);
@@ -58,7 +58,7 @@ int barriers_call(struct guest_thread *g, const struct seccomp_notif *req)
 int barriers_replied(struct guest_thread *g, int64_t ret)
 {
 	if (ret != 0 || !is_barrier(g->call.args[0], g->call.args[1]))
-		return answer_error(answer_value(g->a, g->call.id, ret));
+		return answer_error(answer_value(g->proc, g->call.id, ret));
 	barriers = BARRIERS_HERE;
-	return answer_error(answer_by_kernel(g->a, g->call.id));
+	return answer_error(answer_by_kernel(g->proc, g->call.id));
 }

@@ -69,7 +69,7 @@ static bool read_clone_args(struct guest_thread *g, const struct seccomp_notif *
 
 	if (size < CLONE_ARGS_SIZE_VER0 || size > IMAGE_PAGE)
 		return false;
-	if (agent_mem_read(g->a, req->data.args[0], ret, MIN(size, sizeof(*ret))) < 0)
+	if (agent_mem_read(g->proc, req->data.args[0], ret, MIN(size, sizeof(*ret))) < 0)
 		return false;
 	return !ret->exit_signal && !ret->set_tid_size;
 }
@@ -89,7 +89,7 @@ static uint64_t thread_flags(struct guest_thread *g, const struct seccomp_notif 
 	if ((c.flags & IMAGE_THREAD_FLAGS) != IMAGE_THREAD_FLAGS || (c.flags & ~(IMAGE_THREAD_FLAGS | THREAD_EXTRA)))
 		return 0;
 	/* The new thread writes this word before its first stop, for which the agent waits without serving pages. */
-	if ((c.flags & CLONE_CHILD_SETTID) && agent_mem_read(g->a, c.child_tid, &word, sizeof(word)) < 0)
+	if ((c.flags & CLONE_CHILD_SETTID) && agent_mem_read(g->proc, c.child_tid, &word, sizeof(word)) < 0)
 		return 0;
 	*ret_child_tid = c.flags & CLONE_CHILD_CLEARTID ? c.child_tid : 0;
 	return c.flags;
@@ -101,14 +101,14 @@ static int forward_clone(struct guest_thread *g, const struct seccomp_notif *req
 	uint64_t flags;
 	int r;
 
-	if (g->a->last_pid < 0 || g->a->threads_n >= IMAGE_THREADS_MAX)
+	if (g->a->last_pid < 0 || g->proc->threads_n >= IMAGE_THREADS_MAX)
 		return CALL_PASSES;
 	flags = thread_flags(g, req, &g->makes_tid_address);
 	if (!flags)
 		return CALL_PASSES;
 	call.data.nr = SYS_clone;
 	call.data.args[0] = flags;
-	buf_clear(&g->a->segments);
+	buf_clear(&g->proc->segments);
 	r = agent_forward(g, &call);
 	return r < 0 ? r : CALL_WAITS;
 }
@@ -121,15 +121,15 @@ static void fetch_robust_list(struct guest_thread *g)
 	size_t len;
 
 	if (syscall(SYS_get_robust_list, g->t.pid, &list, &len) < 0 || !list ||
-	    agent_mem_read(g->a, list, &head, sizeof(head)) < 0)
+	    agent_mem_read(g->proc, list, &head, sizeof(head)) < 0)
 		return;
 	at = (uintptr_t)head.list_op_pending & ~1ULL;
 	if (at)
-		agent_mem_fetch(g->a, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
+		agent_mem_fetch(g->proc, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
 	at = (uintptr_t)head.list.next;
 	for (int n = 0; n < ROBUST_LIST_LIMIT && (at &= ~1ULL) != list; n++) {
-		agent_mem_fetch(g->a, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
-		if (agent_mem_read(g->a, at, &at, sizeof(at)) < 0)
+		agent_mem_fetch(g->proc, at + (uint64_t)head.futex_offset, sizeof(uint32_t));
+		if (agent_mem_read(g->proc, at, &at, sizeof(at)) < 0)
 			return;
 	}
 }
@@ -139,7 +139,7 @@ static void fetch_robust_list(struct guest_thread *g)
 static void fetch_for_exit(struct guest_thread *g)
 {
 	if (g->image->tid_address)
-		agent_mem_fetch(g->a, g->image->tid_address, sizeof(uint32_t));
+		agent_mem_fetch(g->proc, g->image->tid_address, sizeof(uint32_t));
 	fetch_robust_list(g);
 }
 
@@ -157,12 +157,12 @@ int thread_call(struct guest_thread *g, const struct seccomp_notif *req)
 	case SYSC_IS_SET_TID_ADDRESS:
 		g->image->tid_address = req->data.args[0];
 		if (g->image->tid_address) /* A child of vfork() may be killed while its parent waits for this word. */
-			agent_mem_fetch(a, g->image->tid_address, sizeof(uint32_t));
-		return answer_by_kernel(a, req->id);
+			agent_mem_fetch(&a->guest, g->image->tid_address, sizeof(uint32_t));
+		return answer_by_kernel(&a->guest, req->id);
 	case SYSC_IS_EXIT_THREAD:
-		if (a->threads_n == 1)
+		if (a->guest.threads_n == 1)
 			return CALL_PASSES;
-		if (g == a->threads[0]) /* Only at home can a process continue without its main thread. */
+		if (g == a->guest.threads[0]) /* Only at home can a process continue without its main thread. */
 			return agent_leave_to_home(g, req, REASON_CALL_HOME);
 		fetch_for_exit(g);
 		r = agent_forward(g, req);
@@ -193,8 +193,8 @@ int threads_next_clone(struct agent *a)
 {
 	int r = 0;
 
-	for (size_t i = 0; r == 0 && !a->cloning && i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; r == 0 && !a->cloning && i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g->phase != THREAD_CLONE_QUEUED)
 			continue;
@@ -232,13 +232,13 @@ int thread_made(struct guest_thread *g, int64_t tid)
 		r = thread_next_id(g->a, (pid_t)tid);
 	g->phase = THREAD_CLONING;
 	g->child = (pid_t)tid;
-	return r < 0 ? make_at_home(g, r) : answer_error(answer_by_kernel(g->a, g->call.id));
+	return r < 0 ? make_at_home(g, r) : answer_error(answer_by_kernel(g->proc, g->call.id));
 }
 
 int thread_ended_at_home(struct guest_thread *g)
 {
 	g->phase = THREAD_EXITING;
-	return answer_error(answer_by_kernel(g->a, g->call.id));
+	return answer_error(answer_by_kernel(g->proc, g->call.id));
 }
 
 int thread_not_made(struct guest_thread *g)
@@ -293,7 +293,7 @@ int thread_cloned(struct guest_thread *g)
 	if (g->phase != THREAD_CLONING || inner_id(pid) != tid)
 		return -EPROTO;
 	g->phase = THREAD_NORMAL;
-	n = thread_add(a, tid, pid);
+	n = thread_add(&a->guest, tid, pid);
 	if (!n)
 		return -ENOMEM;
 	tracee_init_child(&n->t, pid, &g->t);
@@ -320,7 +320,7 @@ static int build_one(struct agent *a, struct image_thread *image, struct err *e)
 	struct guest_thread *g;
 	int64_t tid = 0;
 	/* No other process creates tasks in the namespace yet, and the kernel assigns consecutive ids. */
-	bool follows = a->threads_n > 1 && image->tid == a->threads[a->threads_n - 1]->image->tid + 1;
+	bool follows = a->guest.threads_n > 1 && image->tid == a->guest.threads[a->guest.threads_n - 1]->image->tid + 1;
 	int r = follows ? 0 : thread_next_id(a, image->tid);
 
 	if (r == 0)
@@ -331,7 +331,7 @@ static int build_one(struct agent *a, struct image_thread *image, struct err *e)
 		return err_set(e, r, "the host cannot make threads; run godwit doctor there");
 	if (r < 0)
 		return err_set(e, r, "thread %d cannot be made: %s", image->tid, strerror(-r));
-	g = thread_add(a, image->tid, t->child);
+	g = thread_add(&a->guest, image->tid, t->child);
 	if (!g)
 		return err_set(e, -ENOMEM, "out of memory");
 	tracee_init_child(&g->t, t->child, t);
@@ -345,7 +345,7 @@ int threads_build(struct agent *a, struct err *e)
 {
 	int r = 0;
 
-	*a->threads[0]->image = *a->b.threads.v[0];
+	*a->guest.threads[0]->image = *a->b.threads.v[0];
 	for (size_t i = 1; r == 0 && i < a->b.threads.n; i++)
 		r = build_one(a, a->b.threads.v[i], e);
 	image_threads_release(&a->b.threads);

@@ -74,7 +74,7 @@ static void account_time(struct image_cpu *total, struct image_cpu *seen, uint64
 
 static void count_by_stat(struct agent *a, struct image_cpu *total, const struct proc_stat *st)
 {
-	uint64_t all = agent_cpu_clock(a);
+	uint64_t all = agent_cpu_clock(&a->guest);
 
 	if (all)
 		account_time(total, &a->cpu_time->seen, all, st->stime * clock_tick_ns());
@@ -96,10 +96,11 @@ static void count_thread(struct guest_thread *g, struct image_cpu *total)
 	struct proc_stat st;
 	uint64_t all;
 
-	if (proc_read_thread_stat(main_tracee(g->a)->pid, g->t.pid, &st) < 0)
+	if (proc_read_thread_stat(process_tracee(g->proc)->pid, g->t.pid, &st) < 0)
 		return;
 	all = (st.utime + st.stime) * clock_tick_ns();
-	if (file_read_small(proc_path(main_tracee(g->a)->pid, "task/%d/schedstat", g->t.pid), text, sizeof(text)) > 0)
+	if (file_read_small(proc_path(process_tracee(g->proc)->pid, "task/%d/schedstat", g->t.pid), text,
+			    sizeof(text)) > 0)
 		(void)sscanf(text, "%" SCNu64, &all);
 	account_time(total, &g->cpu_seen, all, st.stime * clock_tick_ns());
 }
@@ -109,8 +110,8 @@ void agent_cpu_begin(struct agent *a)
 	struct image_cpu built = {0};
 
 	count_process(a, &built);
-	for (size_t i = 0; i < a->threads_n; i++)
-		count_thread(a->threads[i], &built);
+	for (size_t i = 0; i < a->guest.threads_n; i++)
+		count_thread(a->guest.threads[i], &built);
 }
 
 struct agent_use agent_use(struct agent *a)
@@ -131,8 +132,8 @@ struct agent_use agent_use(struct agent *a)
 void agent_cpu_note(struct agent *a)
 {
 	count_process(a, &a->b.head.used);
-	for (size_t i = 0; i < a->threads_n; i++)
-		count_thread(a->threads[i], &a->threads[i]->image->used);
+	for (size_t i = 0; i < a->guest.threads_n; i++)
+		count_thread(a->guest.threads[i], &a->guest.threads[i]->image->used);
 }
 
 static const struct image_cpu *used_by_process(struct agent *a)
@@ -163,12 +164,20 @@ static void add_ns(int64_t v[2], uint64_t ns, int64_t per_second)
 	}
 }
 
+/* A process will soon have the pages that have yet to arrive. */
+static uint64_t with_missing_pages(const struct agent *a, uint64_t peak)
+{
+	return a->postcopy->missing.n ? MAX(peak, a->b.head.bytes) : peak;
+}
+
 uint64_t agent_peak(struct agent *a)
 {
-	uint64_t most = footprint_look(a);
+	return with_missing_pages(a, footprint_look(a));
+}
 
-	/* The guest will soon have the pages that have yet to arrive. */
-	return a->postcopy->missing.n && most < a->b.head.bytes ? a->b.head.bytes : most;
+uint64_t agent_peak_of_young(const struct guest_process *proc)
+{
+	return with_missing_pages(proc->a, footprint_of_young(process_tracee(proc)->pid));
 }
 
 int agent_tell_peak(struct agent *a)
@@ -191,7 +200,7 @@ static int put_usage(struct guest_thread *g, int who, struct rusage u, uint64_t 
 	u.ru_utime = (struct timeval){user[0], user[1]};
 	u.ru_stime = (struct timeval){sys[0], sys[1]};
 	u.ru_maxrss = MAX(u.ru_maxrss, (long)(agent_peak(g->a) >> 10));
-	return answer_write(g->a, (struct answer_out){at, &u, sizeof(u)});
+	return answer_write(g->proc, (struct answer_out){at, &u, sizeof(u)});
 }
 
 static int add_usage(struct guest_thread *g, int who, uint64_t at)
@@ -201,10 +210,10 @@ static int add_usage(struct guest_thread *g, int who, uint64_t at)
 
 	if (who != RUSAGE_SELF && who != RUSAGE_THREAD)
 		return 0;
-	if (agent_mem_read(g->a, at, &u, sizeof(u)) < 0)
+	if (agent_mem_read(g->proc, at, &u, sizeof(u)) < 0)
 		return -EFAULT;
 	/* With several threads, another may have got a later value: see note_home(). */
-	if (!g->a->maker && g->a->threads_n == 1) {
+	if (g->proc->threads_n == 1) {
 		t->home.seq = g->call.seq;
 		t->home.usage = u;
 	}
@@ -218,11 +227,11 @@ static int add_times(struct guest_thread *g, uint64_t at)
 
 	if (!at)
 		return 0;
-	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
+	if (agent_mem_read(g->proc, at, v, sizeof(v)) < 0)
 		return -EFAULT;
 	v[0] += (int64_t)clock_ticks(c->user);
 	v[1] += (int64_t)clock_ticks(c->sys);
-	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
+	return answer_write(g->proc, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* Returns the CPU time that the clock measures, or null if that is not the guest's. */
@@ -238,10 +247,10 @@ static const struct image_cpu *used_by_clock(struct guest_thread *g, int id)
 	if (id >= 0 || (id & 3) == CLOCK_FD)
 		return nullptr;
 	if (id & CLOCK_OF_THREAD) {
-		t = pid ? thread_of_tid(g->a, pid) : g;
+		t = pid ? thread_of_tid(g->proc, pid) : g;
 		return t ? used_by_thread(t) : nullptr;
 	}
-	return !pid || pid == g->a->home_pid || pid == g->image->tid ? used_by_process(g->a) : nullptr;
+	return !pid || pid == g->proc->home_pid || pid == g->image->tid ? used_by_process(g->a) : nullptr;
 }
 
 /* Home may answer two threads in a different order from that of their readings. */
@@ -264,12 +273,11 @@ static int add_clock(struct guest_thread *g, int id, uint64_t at)
 
 	if (!c)
 		return 0;
-	if (agent_mem_read(g->a, at, v, sizeof(v)) < 0)
+	if (agent_mem_read(g->proc, at, v, sizeof(v)) < 0)
 		return -EFAULT;
-	if (!g->a->maker)
-		note_home(g, id, v);
+	note_home(g, id, v);
 	add_ns(v, c->user + (which == CLOCK_VIRT ? 0 : c->sys), (int64_t)NSEC_PER_SEC);
-	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
+	return answer_write(g->proc, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* Returns the sum of user and system time, without reading /proc. */
@@ -277,7 +285,8 @@ static uint64_t all_of_process(const struct agent *a)
 {
 	const struct image_cpu *used = &a->b.head.used, *seen = &a->cpu_time->seen;
 
-	return used->user + used->sys + MAX(agent_cpu_clock(a), seen->user + seen->sys) - seen->user - seen->sys;
+	return used->user + used->sys + MAX(agent_cpu_clock(&a->guest), seen->user + seen->sys) - seen->user -
+	       seen->sys;
 }
 
 static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
@@ -287,7 +296,7 @@ static int repeat_clock(struct guest_thread *g, int id, uint64_t at)
 
 	memcpy(v, g->a->cpu_time->home.v, sizeof(v));
 	add_ns(v, c ? c->user + c->sys : all_of_process(g->a), (int64_t)NSEC_PER_SEC);
-	return answer_write(g->a, (struct answer_out){at, v, sizeof(v)});
+	return answer_write(g->proc, (struct answer_out){at, v, sizeof(v)});
 }
 
 /* Ruby reads the clock twice for each step of its garbage collector. Fortran's cpu_time() is getrusage(). */
@@ -296,7 +305,7 @@ bool agent_cpu_repeat(struct guest_thread *g, unsigned nr, const uint64_t args[6
 	const struct agent *a = g->a;
 	int id = (int)args[0];
 
-	if (a->maker || !a->seq || a->cpu_time->home.seq != a->seq || g->call.seq != a->seq || g->call.nr != nr ||
+	if (!a->guest.seq || a->cpu_time->home.seq != a->guest.seq || g->call.seq != a->guest.seq || g->call.nr != nr ||
 	    g->call.args[0] != args[0])
 		return false;
 	if (nr == SYS_getrusage)

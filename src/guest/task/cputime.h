@@ -19,6 +19,7 @@ void agent_cpu_forget(struct agent *a);
 void agent_cpu_begin(struct agent *a);
 /* Returns the guest's peak memory on this host, in bytes. */
 uint64_t agent_peak(struct agent *a);
+uint64_t agent_peak_of_young(const struct guest_process *proc);
 /* Encodes GUEST_PEAK if the peak has grown. It leaves with the next message that is sent. */
 [[nodiscard]] int agent_tell_peak(struct agent *a);
 struct agent_use agent_use(struct agent *a);

@@ -66,7 +66,7 @@
 static bool may_have_pidfd(struct agent *a, const struct guest_fork *f)
 {
 	return !(f->flags & (CLONE_PARENT_SETTID | CLONE_DETACHED | CLONE_FILES)) &&
-	       agent_mem_writable(a, f->pidfd_at, sizeof(f->pidfd));
+	       agent_mem_writable(&a->guest, f->pidfd_at, sizeof(f->pidfd));
 }
 
 /* Parses the guest's call. Returns false if such a process cannot be created here. */
@@ -92,7 +92,7 @@ static bool parse_clone(struct guest_thread *g, const struct seccomp_notif *req,
 		break;
 	default:
 		if (v[1] < CLONE_ARGS_SIZE_VER0 || v[1] > IMAGE_PAGE ||
-		    agent_mem_read(g->a, v[0], &c, v[1] < sizeof(c) ? v[1] : sizeof(c)) < 0 || c.set_tid_size ||
+		    agent_mem_read(g->proc, v[0], &c, v[1] < sizeof(c) ? v[1] : sizeof(c)) < 0 || c.set_tid_size ||
 		    v[1] > sizeof(c) || !c.stack != !c.stack_size || c.exit_signal > SIGRTMAX)
 			return false;
 		f->flags = c.flags;
@@ -134,20 +134,20 @@ int fork_begin(struct guest_thread *g, const struct seccomp_notif *req)
 	    !parse_clone(g, req, &f) || !a->family->forks || family_make_routes(a) < 0)
 		return 0;
 	/* Two processes would then share that memory, and each may move elsewhere. */
-	if (agent_has_kind(a, VMA_NAMELESS, 0, IMAGE_TASK_END))
+	if (agent_has_kind(&a->guest, VMA_NAMELESS, 0, IMAGE_TASK_END))
 		return 0;
 	r = fork_lock_wait(g, req);
 	if (r != 0)
 		return r;
 	if (!fetch_for_fork(a, f.flags & CLONE_VM))
-		return answer_value(a, req->id, -ENOMEM);
+		return answer_value(&a->guest, req->id, -ENOMEM);
 	f.slot = family_claim(a);
 	if (f.slot < 0)
 		return 0;
 	call.data.nr = SYS_clone;
 	memset(call.data.args, 0, sizeof(call.data.args));
 	call.data.args[0] = (f.flags & (PARTED | CLEARED | CLONE_VFORK | CLONE_PIDFD)) | f.signal;
-	buf_clear(&a->segments);
+	buf_clear(&a->guest.segments);
 	r = agent_forward(g, &call);
 	g->fork = f;
 	g->fork.active = true;
@@ -175,7 +175,7 @@ int fork_told(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (!awaits_child(g, m.seq) || m.psk.len > sizeof(g->fork.psk) || m.pid <= 1 || m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = false;
@@ -196,7 +196,7 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0)
 		return r;
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (!awaits_child(g, m.seq) || m.pid <= 1 || m.pid > INT32_MAX)
 		return -EPROTO;
 	g->fork.young = true;
@@ -208,8 +208,8 @@ int fork_young(struct agent *a, const uint8_t *body, size_t n)
 
 void fork_cancel(struct agent *a, int64_t pid)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_fork *f = &a->threads[i]->fork;
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_fork *f = &a->guest.threads[i]->fork;
 
 		f->gone |= f->active && f->young && f->pid == pid;
 	}
@@ -222,9 +222,9 @@ static void await_fork_event(void *arg)
 	struct agent *a = g->a;
 
 	if (a->family->forked_uffd < 0 && !(g->fork.flags & CLONE_VM))
-		(void)!sock_wait(a->uffd, POLLIN, clock_mono_ns() + FORK_EVENT_NS);
-	agent_on_fault(a, a->uffd, EPOLLIN);
-	if (a->threads_n == 1 && (a->family->forked_uffd >= 0 || (g->fork.flags & CLONE_VM)))
+		(void)!sock_wait(a->guest.uffd, POLLIN, clock_mono_ns() + FORK_EVENT_NS);
+	agent_on_fault(&a->guest, a->guest.uffd, EPOLLIN);
+	if (a->guest.threads_n == 1 && (a->family->forked_uffd >= 0 || (g->fork.flags & CLONE_VM)))
 		g->t.meanwhile = nullptr;
 }
 
@@ -240,7 +240,7 @@ static int inject_clone(struct guest_thread *g, const struct guest_fork *f, uint
 	r = thread_next_id(a, f->pid);
 	if (r == 0) {
 		g->t.syscall_ip = agent_own_call(a);
-		g->t.meanwhile = a->uffd >= 0 ? await_fork_event : nullptr;
+		g->t.meanwhile = a->guest.uffd >= 0 ? await_fork_event : nullptr;
 		g->t.meanwhile_arg = g;
 		r = tracee_fork_open(&g->t, &error, flags, f->child_tid, a->family->word);
 		g->t.meanwhile = nullptr;
@@ -257,7 +257,7 @@ static int clone_guest(struct guest_thread *g, const struct guest_fork *f, struc
 	uint32_t id = 0;
 	/* The word that the kernel writes, now or at the child's exit, must be present before the child gets a copy. */
 	bool there = (f->flags & (CLONE_CHILD_SETTID | CLONE_CHILD_CLEARTID)) &&
-		     agent_mem_read(g->a, f->child_tid, &id, sizeof(id)) == 0;
+		     agent_mem_read(g->proc, f->child_tid, &id, sizeof(id)) == 0;
 	bool sets = there && (f->flags & CLONE_CHILD_SETTID);
 	bool tells = sets && !(f->flags & CLONE_VM) && id != (uint32_t)f->pid;
 	int r = inject_clone(
@@ -394,18 +394,18 @@ static int give_agent(struct agent *a, struct guest_thread *g, const struct gues
 
 int fork_give_agent(struct guest_young *y, const struct regs *regs)
 {
-	struct tracee *t = &y->a->threads[0]->t;
-	int r = park_child(y->a, t);
+	struct tracee *t = &y->proc.threads[0]->t;
+	int r = park_child(y->proc.a, t);
 
-	return r < 0 ? r : give_agent(y->a->maker, y->lender, &y->fork, t, regs, y);
+	return r < 0 ? r : give_agent(y->proc.a, y->lender, &y->fork, t, regs, y);
 }
 
 static void tell_maker(struct agent *a, const struct guest_fork *f)
 {
 	if (f->flags & CLONE_PARENT_SETTID)
-		(void)!answer_write(a, (struct answer_out){f->parent_tid, &f->pid, sizeof(f->pid)});
+		(void)!answer_write(&a->guest, (struct answer_out){f->parent_tid, &f->pid, sizeof(f->pid)});
 	if (f->flags & CLONE_PIDFD)
-		(void)!answer_write(a, (struct answer_out){f->pidfd_at, &f->pidfd, sizeof(f->pidfd)});
+		(void)!answer_write(&a->guest, (struct answer_out){f->pidfd_at, &f->pidfd, sizeof(f->pidfd)});
 }
 
 static int make_child(struct guest_thread *g, const struct guest_fork *f, const struct regs *regs)

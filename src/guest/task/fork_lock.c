@@ -41,8 +41,8 @@ int fork_lock_wait(struct guest_thread *g, const struct seccomp_notif *req)
 {
 	int waits = is_mapping(req) ? preexec_make_way(g->a) : 0;
 
-	for (size_t i = 0; !waits && i < g->a->threads_n; i++)
-		waits = goes_first(g->a->threads[i], req);
+	for (size_t i = 0; !waits && i < g->proc->threads_n; i++)
+		waits = goes_first(g->proc->threads[i], req);
 	if (waits > 0) {
 		g->call.phase = CALL_DEFERRED;
 		g->held = *req;

@@ -28,8 +28,8 @@ int jobctl_halt(struct agent *a, const uint8_t *body, size_t n)
 		return 0;
 	}
 	/* The loop runs backwards, as a thread that turns out to have ended leaves the list. */
-	for (size_t i = a->threads_n; r == 0 && a->state == AGENT_RUNNING && i-- > 0;) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = a->guest.threads_n; r == 0 && a->state == AGENT_RUNNING && i-- > 0;) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		/* The deputy may have been stopped when home heard of the fault. */
 		if (g->signal == SIGNAL_FAULT_ASKED)

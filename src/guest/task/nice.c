@@ -48,7 +48,7 @@ int nice_told(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0 || m.nice > NICE_MAX)
 		return -EPROTO;
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (g) {
 		g->nice = m.nice;
 		apply_nice(g);
@@ -72,6 +72,6 @@ void nice_look(struct agent *a)
 	if (file_write(proc_path(main_tracee(a)->pid, "autogroup"), text, strlen(text)) == -EAGAIN)
 		return;
 	a->nice->yields = yields;
-	for (i = 0; i < a->threads_n; i++)
-		apply_nice(a->threads[i]);
+	for (i = 0; i < a->guest.threads_n; i++)
+		apply_nice(a->guest.threads[i]);
 }

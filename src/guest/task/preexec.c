@@ -47,36 +47,33 @@
 
 static bool has_memory(const struct guest_young *y)
 {
-	return y->a->uffd != y->a->maker->uffd;
+	return y->proc.uffd != y->proc.a->guest.uffd;
 }
 
 static void free_young(struct guest_young *y)
 {
-	struct agent *c = y->a;
+	struct guest_process *proc = &y->proc;
 
-	file_pages_forget(c);
+	file_pages_forget(proc);
 	if (has_memory(y)) {
 		loop_remove(y->faults);
-		(void)close(c->uffd);
-		(void)close(c->pagemap);
+		(void)close(proc->uffd);
+		(void)close(proc->pagemap);
 	}
-	if (c->maps_fd >= 0)
-		(void)close(c->maps_fd);
-	while (c->threads_n)
-		thread_remove(c->threads[0]);
-	free(c->threads);
-	free(c->actions);
-	free(c->poisoned);
-	maps_release(&c->b.target);
-	buf_release(&c->segments);
-	buf_release(&c->later);
-	free(c);
+	cleanup_closep(&proc->maps_fd);
+	while (proc->threads_n)
+		thread_remove(proc->threads[0]);
+	free(proc->threads);
+	free(proc->actions);
+	free(proc->poisoned);
+	buf_release(&proc->segments);
+	maps_release(&y->maps);
 	free(y);
 }
 
 static bool any_has_memory(const struct agent *a)
 {
-	const struct guest_young *y = a->young;
+	const struct guest_young *y = a->guest.young;
 
 	while (y && !has_memory(y))
 		y = y->next;
@@ -102,8 +99,8 @@ void preexec_show_windows(struct agent *a)
 /* Drops a process that has ended or has another agent. The thread that has lent it memory continues. */
 static void forget_young(struct guest_young *y)
 {
-	struct agent *a = y->a->maker;
-	struct guest_young **p = &a->young;
+	struct agent *a = y->proc.a;
+	struct guest_young **p = &a->guest.young;
 	struct guest_thread *lender = y->lender;
 
 	while (*p != y)
@@ -124,7 +121,7 @@ static void forget_young(struct guest_young *y)
 static int reap_young(struct guest_young *y, bool kills)
 {
 	struct guest_thread *g = young_thread(y);
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	uint64_t deadline = clock_mono_ns() + AGENT_STEP_NS;
 	int r = 0;
 
@@ -148,7 +145,7 @@ static int say_fork_end(struct agent *a, int64_t pid, int error)
 static int lose_young(struct guest_young *y)
 {
 	struct wire_young_gone m = {.pid = y->fork.pid};
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	int r = 0;
 
 	if (y->phase == YOUNG_LIVES || y->phase == YOUNG_GROWS)
@@ -179,7 +176,7 @@ int preexec_make_way(struct agent *a)
 {
 	int r = 0;
 
-	for (struct guest_young *y = a->young; r == 0 && y; y = y->next)
+	for (struct guest_young *y = a->guest.young; r == 0 && y; y = y->next)
 		r = has_memory(y) ? young_request_agent(y) : 0;
 	return r < 0 ? r : any_has_memory(a);
 }
@@ -188,7 +185,7 @@ int preexec_make_way(struct agent *a)
 static void on_age(void *arg)
 {
 	struct guest_young *y = arg;
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	int r;
 
 	y->timer = nullptr;
@@ -197,7 +194,7 @@ static void on_age(void *arg)
 	y->calls_seen = y->calls;
 	r = y->timer ? 0 : young_request_agent(y);
 	if (r < 0)
-		fail_agent(y->a->maker, r);
+		fail_agent(y->proc.a, r);
 }
 
 int preexec_wanted(struct agent *a, const uint8_t *body, size_t n)
@@ -220,7 +217,7 @@ static void on_daemon_time(void *arg)
 
 static bool waits_for_daemon(struct guest_young *y)
 {
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	uint64_t now = clock_mono_ns();
 
 	if (!y->daemon_ns)
@@ -237,7 +234,7 @@ static bool waits_for_daemon(struct guest_young *y)
 int preexec_hand_on(struct guest_young *y)
 {
 	int64_t pid = y->fork.pid;
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	struct guest_thread *g = young_thread(y);
 	struct regs regs;
 	int64_t code;
@@ -300,15 +297,15 @@ int preexec_grown(struct agent *a, const uint8_t *body, size_t n)
 void preexec_inherit(struct agent *a, struct guest_young *y)
 {
 	if (has_memory(y))
-		a->family->forked_uffd = y->a->uffd;
+		a->family->forked_uffd = y->proc.uffd;
 	maps_release(&a->b.target);
-	a->b.target = y->a->b.target;
-	maps_init(&y->a->b.target);
-	free(a->actions);
-	a->actions = take_ptr(y->a->actions);
-	a->poisoned = take_ptr(y->a->poisoned);
-	a->poisoned_n = y->a->poisoned_n;
-	a->young = nullptr;
+	a->b.target = y->maps;
+	maps_init(&y->maps);
+	free(a->guest.actions);
+	a->guest.actions = take_ptr(y->proc.actions);
+	a->guest.poisoned = take_ptr(y->proc.poisoned);
+	a->guest.poisoned_n = y->proc.poisoned_n;
+	a->guest.young = nullptr;
 }
 
 /* ---- its end ---------------------------------------------------------------------------------------------------- */
@@ -331,7 +328,7 @@ int preexec_gone(struct agent *a, const uint8_t *body, size_t n)
 		return reap_young(y, true);
 	y->phase = YOUNG_ENDS; /* The agent does not wait for the exit: preexec_stops() sees it. */
 	c->phase = CALL_NONE; /* If the process was killed at home first, no REPLY is expected any more. */
-	return answer_error(answer_by_kernel(y->a, c->id));
+	return answer_error(answer_by_kernel(&y->proc, c->id));
 }
 
 static int handle_stop(struct guest_young *y)
@@ -361,7 +358,7 @@ void preexec_stops(struct agent *a)
 	struct guest_young *next;
 	int r;
 
-	for (struct guest_young *y = a->young; y; y = next) {
+	for (struct guest_young *y = a->guest.young; y; y = next) {
 		pid_t pid = y->fork.pid;
 
 		next = y->next;
@@ -393,7 +390,7 @@ static int dispatch_call(struct guest_young *y, const struct seccomp_notif *req)
 
 void preexec_take_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	struct agent *a = y->a->maker;
+	struct agent *a = y->proc.a;
 	int r;
 
 	answer_expect(young_thread(y), req, abilities_may_lose_answers());
@@ -414,7 +411,7 @@ int preexec_reply(struct agent *a, struct wire_reply *m, struct guest_thread **r
 		return reap_young(y, true);
 	}
 	if (c->is == SYSC_IS_SIGACTION && m->ret == 0)
-		action_learn(y->a->maker, c->args[0], y->action_change, m->segments);
+		action_learn(&a->guest, c->args[0], y->action_change, m->segments);
 	if (c->is == SYSC_IS_SIGACTION && y->asks_more)
 		m->segments.len = 0;
 	*ret = young_thread(y);
@@ -432,71 +429,58 @@ static int copy_maps(struct image_maps *to, const struct image_maps *from)
 	return r;
 }
 
-static struct agent *copy_agent(struct agent *a, const struct guest_fork *f, const struct tracee *child)
+/* Returns a child that inherits the guest's actions and mappings, and so far shares its memory. Returns null if memory
+ * is short. */
+static struct guest_young *new_young(struct agent *a, const struct guest_fork *f, const struct tracee *child)
 {
-	struct agent *c = malloc(sizeof(*c));
+	struct guest_young *y = calloc(1, sizeof(*y));
 	struct guest_thread *g;
 
-	if (!c)
+	if (!y)
 		return nullptr;
-	*c = *a;
-	c->maker = a;
-	c->actions = actions_new(a->actions);
-	c->maps_fd = -1;
-	c->young = nullptr;
-	c->threads = nullptr;
-	c->threads_n = 0;
-	c->home_pid = f->pid;
-	c->cloning = nullptr;
-	c->freeze = 0;
-	c->stops = c->clone_due = c->home_asked = false;
-	c->poisoned = nullptr;
-	c->poisoned_n = 0;
-	maps_init(&c->b.target);
-	buf_init(&c->segments, 0);
-	buf_init(&c->later, 0);
-	g = thread_add(c, f->pid, child->pid);
-	if (g && c->actions && copy_maps(&c->b.target, &a->b.target) == 0) {
-		g->t = *child;
-		g->t.mem_fd = -1;
-		g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
-		return c;
+	y->fork = *f;
+	y->mask = f->mask;
+	y->proc = (struct guest_process){.a = a,
+					 .home_pid = f->pid,
+					 .uffd = a->guest.uffd,
+					 .pagemap = a->guest.pagemap,
+					 .maps_fd = -1,
+					 .maps = &y->maps,
+					 .files_covered = a->guest.files_covered,
+					 .actions = actions_new(a->guest.actions),
+					 .seq = a->guest.seq};
+	maps_init(&y->maps);
+	buf_init(&y->proc.segments, 0);
+	g = thread_add(&y->proc, f->pid, child->pid);
+	if (!g || !y->proc.actions || copy_maps(&y->maps, a->guest.maps) < 0) {
+		free_young(y);
+		return nullptr;
 	}
-	while (c->threads_n)
-		thread_remove(c->threads[0]);
-	free(c->threads);
-	free(c->actions);
-	maps_release(&c->b.target);
-	free(c);
-	return nullptr;
+	g->t = *child;
+	g->t.mem_fd = -1;
+	g->image->tid_address = f->flags & CLONE_CHILD_CLEARTID ? f->child_tid : 0;
+	return y;
 }
 
 int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const struct tracee *child,
 		  const struct regs *regs)
 {
-	struct guest_young *y = calloc(1, sizeof(*y));
 	struct agent *a = g->a;
+	struct guest_young *y = new_young(a, f, child);
 	int r;
 
 	if (!y)
 		return -ENOMEM;
-	y->a = copy_agent(a, f, child);
-	if (!y->a) {
-		free(y);
-		return -ENOMEM;
-	}
-	if (!(f->flags & CLONE_VM) && a->uffd >= 0) {
-		y->a->uffd = y->a->b.uffd = a->family->forked_uffd;
+	if (!(f->flags & CLONE_VM) && a->guest.uffd >= 0) {
+		y->proc.uffd = a->family->forked_uffd;
 		a->family->forked_uffd = -1;
-		y->a->pagemap = pages_open(child->pid);
-		y->faults = loop_add_fd(a->loop, y->a->uffd, EPOLLIN, agent_on_fault, y->a);
+		y->proc.pagemap = pages_open(child->pid);
+		y->faults = loop_add_fd(a->loop, y->proc.uffd, EPOLLIN, agent_on_fault, &y->proc);
 	}
 	if (f->flags & CLONE_CLEAR_SIGHAND)
-		actions_forget(y->a);
+		actions_forget(&y->proc);
 	else
-		actions_forget_since(y->a, f->actions);
-	y->fork = *f;
-	y->mask = f->mask;
+		actions_forget_since(&y->proc, f->actions);
 	y->timer = loop_add_timer(a->loop, clock_mono_ns() + YOUNG_NS, on_age, y);
 	family_adopt(a, f->slot, child->pid); /* Any agent of the family may receive the child's first call. */
 	r = y->timer && (y->faults || !has_memory(y)) ? tracee_set_regs(&young_thread(y)->t, regs) : -ENOMEM;
@@ -507,8 +491,8 @@ int preexec_begin(struct guest_thread *g, const struct guest_fork *f, const stru
 		free_young(y);
 		return r;
 	}
-	y->next = a->young;
-	a->young = y;
+	y->next = a->guest.young;
+	a->guest.young = y;
 	if (f->flags & CLONE_VFORK) {
 		y->lender = g;
 		g->phase = THREAD_IN_VFORK;

@@ -33,17 +33,17 @@
 static int change_mask(struct guest_young *y, const struct seccomp_notif *req)
 {
 	const uint64_t *args = (const uint64_t *)req->data.args;
-	struct agent *c = y->a;
+	struct guest_process *proc = &y->proc;
 	uint64_t set = 0, old = y->mask;
 
 	if (args[3] != sizeof(set) || (args[1] && args[0] > SIG_SETMASK) ||
-	    (args[1] && agent_mem_read(c, args[1], &set, sizeof(set)) < 0) ||
-	    (args[2] && answer_write(c, (struct answer_out){args[2], &old, sizeof(old)}) < 0))
+	    (args[1] && agent_mem_read(proc, args[1], &set, sizeof(set)) < 0) ||
+	    (args[2] && answer_write(proc, (struct answer_out){args[2], &old, sizeof(old)}) < 0))
 		return 0;
 	if (args[1])
 		y->mask = args[0] == SIG_BLOCK ? old | set : args[0] == SIG_UNBLOCK ? old & ~set : set;
 	y->mask &= ~NEVER_BLOCKED;
-	return answer_value(c, req->id, 0);
+	return answer_value(proc, req->id, 0);
 }
 
 static int change_action(struct guest_young *y, const struct seccomp_notif *req)
@@ -65,8 +65,8 @@ static int call_action(struct guest_young *y, const struct seccomp_notif *req)
 	y->asks_more = false;
 	if (call_is(req) != SYSC_IS_SIGACTION || args[0] - 1 >= (uint64_t)SIGRTMAX)
 		return 0;
-	y->action_change = action_last_change(y->a, (unsigned)args[0]);
-	if (!args[2] && !action_is_known(y->a, (unsigned)args[0]))
+	y->action_change = action_last_change(&y->proc, (unsigned)args[0]);
+	if (!args[2] && !action_is_known(&y->proc, (unsigned)args[0]))
 		args[2] = args[1];
 	r = action_call(young_thread(y), &more);
 	y->asks_more = r > 0 && args[2] != req->data.args[2];
@@ -80,8 +80,8 @@ static int tell_peak(const struct guest_young *y)
 
 	if (y->fork.flags & CLONE_VM)
 		return 0;
-	m.bytes = agent_peak(y->a);
-	return wire_young_peak_encode(&m, link_out(y->a->link));
+	m.bytes = agent_peak_of_young(&y->proc);
+	return wire_young_peak_encode(&m, link_out(y->proc.a->link));
 }
 
 /* It waits in the call until YOUNG_GONE: a signal may have come first, for which it needs its memory. */
@@ -89,7 +89,7 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 {
 	int r;
 
-	buf_clear(&y->a->segments); /* the answer to its last call */
+	buf_clear(&y->proc.segments); /* the answer to its last call */
 	r = tell_peak(y);
 	if (r == 0)
 		r = agent_forward(young_thread(y), req);
@@ -98,11 +98,11 @@ static int forward_exit(struct guest_young *y, const struct seccomp_notif *req)
 
 static int settle_action(struct guest_young *y, unsigned sig)
 {
-	const struct sigframe_action *x = action_of(y->a, sig);
+	const struct sigframe_action *x = action_of(&y->proc, sig);
 	struct wire_young_action m = {y->fork.pid, sig, x->handler, x->flags, x->restorer, x->mask};
 
 	y->owed &= ~(1ULL << (sig - 1));
-	return wire_young_action_encode(&m, link_out(y->a->link));
+	return wire_young_action_encode(&m, link_out(y->proc.a->link));
 }
 
 /* Its reader may answer by a signal. That must not be dropped by an action that home gets late. */
@@ -111,7 +111,7 @@ static int prepare_write(struct guest_young *y)
 	int r = 0;
 
 	for (unsigned sig = 1; r == 0 && sig <= (unsigned)SIGRTMAX; sig++)
-		r = (y->owed >> (sig - 1) & 1) && action_discards(y->a, sig) ? settle_action(y, sig) : 0;
+		r = (y->owed >> (sig - 1) & 1) && action_discards(&y->proc, sig) ? settle_action(y, sig) : 0;
 	return r;
 }
 
@@ -122,14 +122,14 @@ static bool is_early(struct guest_young *y, unsigned nr, const uint64_t args[6])
 
 static int forward_call(struct guest_young *y, const struct seccomp_notif *req)
 {
-	const struct sysc_memory mem = {agent_mem_read, nullptr, y->a, agent_mem_writable};
+	const struct sysc_memory mem = {agent_mem_read, nullptr, &y->proc, agent_mem_writable};
 	const uint64_t *args = (const uint64_t *)req->data.args;
 	unsigned nr = (unsigned)req->data.nr;
 	bool begins = sysc_begins_program(nr, args);
 	int r;
 
-	buf_clear(&y->a->segments);
-	if ((!begins && !is_early(y, nr, args)) || sysc_request(nr, args, &mem, &y->a->segments) != SYSC_FORWARD)
+	buf_clear(&y->proc.segments);
+	if ((!begins && !is_early(y, nr, args)) || sysc_request(nr, args, &mem, &y->proc.segments) != SYSC_FORWARD)
 		return 0;
 	r = begins ? young_encode_mask(y) : nr == SYS_write ? prepare_write(y) : 0;
 	if (r == 0 && begins)
@@ -160,7 +160,7 @@ int preexec_serve(struct guest_young *y, const struct seccomp_notif *req)
 
 	if (row && row->cls == SYSC_EXIT)
 		return forward_exit(y, req);
-	if (changes_signals(req) && agent_cpu_clock(y->a) > HARDLY_NS)
+	if (changes_signals(req) && agent_cpu_clock(&y->proc) > HARDLY_NS)
 		return 0;
 	if (call_is(req) == SYSC_IS_SIGMASK)
 		r = change_mask(y, req);

@@ -24,10 +24,10 @@
 
 static int read_memory(struct agent *a, uint64_t addr, uint64_t n, char **ret)
 {
-	if (!n || n > VIEW_ARGUMENTS_MAX || addr >= IMAGE_TASK_END || agent_in_file_range(a, addr, n) ||
+	if (!n || n > VIEW_ARGUMENTS_MAX || addr >= IMAGE_TASK_END || agent_in_file_range(&a->guest, addr, n) ||
 	    postcopy_absent(a, addr, n))
 		return -EFAULT;
-	postcopy_present(a, addr, n); /* pages of zeros, for which nobody has to be asked */
+	postcopy_present(&a->guest, addr, n); /* pages of zeros, for which nobody has to be asked */
 	*ret = malloc(n);
 	return *ret ? tracee_read(main_tracee(a), addr, *ret, n) : -ENOMEM;
 }
@@ -48,7 +48,7 @@ static int read_text(struct agent *a, enum view_kind kind, char **ret, size_t *r
 static int describe_guest(struct agent *a, const struct wire_view_ask *m, struct wire_view_tell *ret, char *status,
 			  size_t cap, char **text)
 {
-	struct guest_thread *g = thread_of_tid(a, m->about);
+	struct guest_thread *g = thread_of_tid(&a->guest, m->about);
 	struct image_cpu used;
 	ssize_t n;
 	size_t len = m->bytes;

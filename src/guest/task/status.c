@@ -43,10 +43,10 @@ void status_report(struct agent *a)
 	if (a->answered)
 		a->daemon->call_us = a->answered_ns / a->answered / NSEC_PER_USEC;
 	call_us = stats_call_us(a, a->daemon->call_us);
-	struct wire_helper_status m = {.pid = a->home_pid,
+	struct wire_helper_status m = {.pid = a->guest.home_pid,
 				       .host = wire_str(a->daemon->node),
 				       .state = HELPER_AWAY,
-				       .calls = a->seq - a->spins.calls + stats_as_calls(a, call_us),
+				       .calls = a->guest.seq - a->spins.calls + stats_as_calls(a, call_us),
 				       .call_us = call_us,
 				       .spin_us = a->spins.ns / NSEC_PER_USEC,
 				       .last_home_reason = status_reason(a),

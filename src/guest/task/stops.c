@@ -56,18 +56,18 @@ int agent_cancel_freeze(struct agent *a)
 
 	a->freeze = 0;
 	a->home_asked = false;
-	for (size_t i = 0; r == 0 && i < a->threads_n; i++) {
-		struct tracee *t = &a->threads[i]->t;
+	for (size_t i = 0; r == 0 && i < a->guest.threads_n; i++) {
+		struct tracee *t = &a->guest.threads[i]->t;
 
-		prompt_restore(t->pid, &(struct prompt_saved){.nice = nice_here(a->threads[i]), .raised = 1});
+		prompt_restore(t->pid, &(struct prompt_saved){.nice = nice_here(a->guest.threads[i]), .raised = 1});
 		if (a->b.head.stopped)
 			continue;
-		if (a->threads[i]->signal == SIGNAL_FAULT_ASKED) {
-			r = cpu_fault_ask_again(a->threads[i]);
+		if (a->guest.threads[i]->signal == SIGNAL_FAULT_ASKED) {
+			r = cpu_fault_ask_again(a->guest.threads[i]);
 			continue;
 		}
-		if (t->stop != TRACEE_RUNNING && may_go(a->threads[i]))
-			r = resume_thread(a->threads[i]);
+		if (t->stop != TRACEE_RUNNING && may_go(a->guest.threads[i]))
+			r = resume_thread(a->guest.threads[i]);
 	}
 	return r;
 }
@@ -79,7 +79,7 @@ static void guest_died(struct agent *a, int status)
 
 	if (a->link && wire_guest_died_encode(&m, link_out(a->link)) == 0)
 		(void)agent_send(a);
-	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->home_pid, status);
+	agent_end(a, !a->link, "guest %d was killed on this node (status %#x)", a->guest.home_pid, status);
 }
 
 static void thread_ended(struct guest_thread *g)
@@ -110,7 +110,7 @@ static void handle_stop(struct guest_thread *g)
 	if (thread_not_made(g) < 0)
 		agent_end(a, 1, "the link failed");
 	if (signals_begin(g) < 0)
-		agent_end(a, 1, "guest %d cannot be given a signal", a->home_pid);
+		agent_end(a, 1, "guest %d cannot be given a signal", a->guest.home_pid);
 	agent_try_resume(g);
 }
 
@@ -132,7 +132,7 @@ void agent_try_resume(struct guest_thread *g)
 	if (!a->freeze && !a->b.head.stopped && (g->t.stop == TRACEE_SIGNAL || g->t.stop == TRACEE_STEP))
 		asked = ask_about_fault(g);
 	if (asked < 0)
-		agent_end(a, 1, "guest %d cannot be asked why it has failed: %s", a->home_pid, strerror(-asked));
+		agent_end(a, 1, "guest %d cannot be asked why it has failed: %s", a->guest.home_pid, strerror(-asked));
 	if (g->t.stop == TRACEE_ENDED) {
 		thread_ended(g);
 	} else if (a->freeze || a->b.head.stopped || asked) {
@@ -188,24 +188,24 @@ static void thread_stopped(struct guest_thread *g)
 	struct agent *a = g->a;
 
 	if (agent_answer_again(g) < 0)
-		agent_end(a, 1, "guest %d cannot be given an answer again", a->home_pid);
+		agent_end(a, 1, "guest %d cannot be given an answer again", a->guest.home_pid);
 	if (take_trapped_home(g) < 0)
-		agent_end(a, 1, "guest %d cannot be sent home for a call that this host refuses", a->home_pid);
+		agent_end(a, 1, "guest %d cannot be sent home for a call that this host refuses", a->guest.home_pid);
 	if (futex_realtime_stopped(g) < 0 || sleep_stopped(g) < 0)
-		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->home_pid);
+		agent_end(a, 1, "a wait of guest %d cannot be brought to an end", a->guest.home_pid);
 	if (cpu_hiding_stopped(g) < 0)
-		agent_end(a, 1, "guest %d cannot be told about the CPU", a->home_pid);
+		agent_end(a, 1, "guest %d cannot be told about the CPU", a->guest.home_pid);
 	if (binding_stopped(g) < 0)
-		agent_end(a, 1, "the saved registers of guest %d cannot be fitted to this CPU", a->home_pid);
+		agent_end(a, 1, "the saved registers of guest %d cannot be fitted to this CPU", a->guest.home_pid);
 	if (detours_stopped(g, loans_take_back_short) < 0 || loans_event(a, LOANS_STOP) < 0)
-		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->home_pid);
+		agent_end(a, 1, "a read or write of guest %d cannot be brought to an end", a->guest.home_pid);
 	switch (g->t.stop) {
 	case TRACEE_ENDED:
 		thread_ended(g);
 		break;
 	case TRACEE_CLONE:
 		if (thread_cloned(g) < 0)
-			agent_end(a, 1, "guest %d has made a thread that home does not know", a->home_pid);
+			agent_end(a, 1, "guest %d has made a thread that home does not know", a->guest.home_pid);
 		break;
 	default:
 		handle_stop(g);
@@ -215,8 +215,8 @@ static void thread_stopped(struct guest_thread *g)
 
 void agent_take_stops(struct agent *a)
 {
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (!g->stop_due)
 			continue;
@@ -232,8 +232,8 @@ void agent_on_stop(struct agent *a)
 {
 	size_t quiet = 0; /* This many threads in a row have had no event. The list may change meanwhile. */
 
-	for (size_t i = 0; quiet < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i % a->threads_n];
+	for (size_t i = 0; quiet < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i % a->guest.threads_n];
 
 		if (tracee_poll(&g->t) > 0) {
 			thread_stopped(g);

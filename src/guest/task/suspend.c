@@ -130,20 +130,20 @@ static int hold_guest(struct agent *a)
 	uint64_t order;
 	int r = 0;
 
-	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
-		r = stop_thread(a->threads[i]);
+	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->guest.threads_n; i++)
+		r = stop_thread(a->guest.threads[i]);
 	while (r == 0 && !has_slept(slept) && clock_mono_ns() < until && (order = present_order(a))) {
 		obeyed = order; /* one that comes meanwhile does not make it last longer */
 		r = await_call(a, false);
 	}
-	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->threads_n; i++)
-		r = put_back(a->threads[i]);
+	for (size_t i = 0; (r == 0 || r == -ESRCH) && i < a->guest.threads_n; i++)
+		r = put_back(a->guest.threads[i]);
 	return r == -ESRCH ? 0 : r; /* its end will be seen */
 }
 
 void suspend_look(struct agent *a)
 {
-	uint64_t order = a->state == AGENT_RUNNING && !a->young && !a->maker ? present_order(a) : 0;
+	uint64_t order = a->state == AGENT_RUNNING && !a->guest.young ? present_order(a) : 0;
 	int r;
 
 	if (!order || order == obeyed)

@@ -70,15 +70,15 @@ static void count_written(struct agent *a)
 
 void throttle_start(struct agent *a)
 {
-	if (throttle.of != a->home_pid)
-		throttle = (struct throttle){.of = a->home_pid};
+	if (throttle.of != a->guest.home_pid)
+		throttle = (struct throttle){.of = a->guest.home_pid};
 	throttle.faults = throttle.faults_released = faults_so_far(a);
 	throttle.credit = 0;
 }
 
 static bool is_held(const struct agent *a)
 {
-	return throttle.holds && throttle.of == a->home_pid;
+	return throttle.holds && throttle.of == a->guest.home_pid;
 }
 
 bool throttle_holds(struct guest_thread *g)
@@ -98,9 +98,9 @@ static void release(struct agent *a)
 	throttle.holds = false;
 	throttle.faults_released = throttle.faults;
 	/* The loop runs backwards, as a thread that turns out to have ended leaves the list. */
-	for (size_t i = a->threads_n; a->state == AGENT_RUNNING && i-- > 0;) {
-		if (a->threads[i]->paced && a->threads[i]->t.stop != TRACEE_RUNNING)
-			agent_try_resume(a->threads[i]);
+	for (size_t i = a->guest.threads_n; a->state == AGENT_RUNNING && i-- > 0;) {
+		if (a->guest.threads[i]->paced && a->guest.threads[i]->t.stop != TRACEE_RUNNING)
+			agent_try_resume(a->guest.threads[i]);
 	}
 }
 
@@ -122,15 +122,15 @@ static uint64_t hold_ns(void)
 static void hold_if_in_debt(struct agent *a)
 {
 	bool in_debt = throttle.credit < 0 && burst_is_over();
-	bool can_hold = a->state == AGENT_RUNNING && !a->freeze && a->threads_n <= THREADS_MAX;
+	bool can_hold = a->state == AGENT_RUNNING && !a->freeze && a->guest.threads_n <= THREADS_MAX;
 
 	loop_remove(take_ptr(throttle.timer));
 	if (!can_hold || clock_mono_ns() > throttle.sent_ns + SILENT_NS)
 		return;
 	throttle.timer = loop_add_timer(a->loop, clock_mono_ns() + (in_debt ? hold_ns() : POLL_NS), on_timer, a);
 	throttle.holds = in_debt && throttle.timer;
-	for (size_t i = 0; throttle.holds && i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; throttle.holds && i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 
 		if (g->t.stop == TRACEE_RUNNING && g->phase == THREAD_NORMAL && g->call.phase != CALL_AT_HOME)
 			(void)!tracee_interrupt(&g->t); /* If the thread has ended, waitpid() reports that. */

@@ -247,7 +247,7 @@ void agent_clock_sample(struct agent *a, uint64_t mono, uint64_t real, uint64_t 
 	take_clocks(c, clamp_ns(mono), clamp_ns(real), clamp_ns(boot));
 	note_lead(c, clamp_ns(mono), a->link_heard_bytes);
 	if (!c->known && (c->why_not || !a->b.copy.stub))
-		log_info("guest %d asks for the time at each reading: %s", a->home_pid,
+		log_info("guest %d asks for the time at each reading: %s", a->guest.home_pid,
 			 c->why_not ? c->why_not : "home's vdso leaves no place for the stub");
 	c->known = true;
 	guest_reads(c);
@@ -328,13 +328,13 @@ int agent_clock_call(struct agent *a, unsigned nr, const uint64_t args[6], int64
 	*ret = 0;
 	switch (nr) {
 	case SYS_clock_gettime:
-		if (answer_write(a, (struct answer_out){at, pair, sizeof(pair)}) < 0)
+		if (answer_write(&a->guest, (struct answer_out){at, pair, sizeof(pair)}) < 0)
 			*ret = -EFAULT;
 		return 0;
 	case SYS_gettimeofday:
 		pair[1] /= 1000;
-		if ((at && answer_write(a, (struct answer_out){at, pair, sizeof(pair)}) < 0) ||
-		    (args[1] && answer_write(a, (struct answer_out){args[1], zone, sizeof(zone)}) < 0))
+		if ((at && answer_write(&a->guest, (struct answer_out){at, pair, sizeof(pair)}) < 0) ||
+		    (args[1] && answer_write(&a->guest, (struct answer_out){args[1], zone, sizeof(zone)}) < 0))
 			*ret = -EFAULT;
 		return 0;
 	default:
@@ -348,7 +348,7 @@ int agent_clock_time(struct agent *a, uint64_t at, int64_t *ret)
 
 	*ret = now / (int64_t)NSEC_PER_SEC;
 	if (now < 0 || *ret != a->clock->second ||
-	    (at && answer_write(a, (struct answer_out){at, ret, sizeof(*ret)}) < 0))
+	    (at && answer_write(&a->guest, (struct answer_out){at, ret, sizeof(*ret)}) < 0))
 		return -ENOSYS;
 	agent_clock_note_read(a);
 	return 0;

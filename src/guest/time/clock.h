@@ -41,13 +41,13 @@ void agent_clock_watch(struct agent *a);
 /* Other threads may learn the time from waits that we do not hear of. So only one that is alone is watched. */
 static inline void agent_clock_watch_alone(struct agent *a)
 {
-	if (a->threads_n == 1)
+	if (a->guest.threads_n == 1)
 		agent_clock_watch(a);
 }
 
 static inline bool agent_clock_is_unread(const struct agent *a)
 {
-	return a->threads_n == 1 && a->clock->unread;
+	return a->guest.threads_n == 1 && a->clock->unread;
 }
 
 void agent_clock_watch_from(struct agent *a, uint64_t ns); /* only for one after that time of ours */

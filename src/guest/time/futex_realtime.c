@@ -83,7 +83,7 @@ static bool read_point(struct agent *a, uint64_t addr, int64_t *ret_ns)
 {
 	int64_t pair[2];
 
-	if (agent_mem_read(a, addr, pair, sizeof(pair)) < 0 || pair[0] < 0 || (uint64_t)pair[1] >= NSEC_PER_SEC)
+	if (agent_mem_read(&a->guest, addr, pair, sizeof(pair)) < 0 || pair[0] < 0 || (uint64_t)pair[1] >= NSEC_PER_SEC)
 		return false;
 	*ret_ns = pair[0] < FARTHEST / (int64_t)NSEC_PER_SEC ? pair[0] * (int64_t)NSEC_PER_SEC + pair[1] : FARTHEST;
 	return true;
@@ -95,9 +95,9 @@ static unsigned free_place(struct agent *a)
 	bool used[VDSO_POINTS] = {false};
 	unsigned i = 0;
 
-	for (size_t k = 0; k < a->threads_n; k++) {
-		if (a->threads[k]->until.active)
-			used[a->threads[k]->until.point] = true;
+	for (size_t k = 0; k < a->guest.threads_n; k++) {
+		if (a->guest.threads[k]->until.active)
+			used[a->guest.threads[k]->until.point] = true;
 	}
 	while (i < VDSO_POINTS && used[i])
 		i++;
@@ -148,8 +148,8 @@ static unsigned count_monotonic(const struct agent *a)
 {
 	unsigned n = 0;
 
-	for (size_t i = 0; i < a->threads_n; i++)
-		n += a->threads[i]->until.active && a->threads[i]->until.clock == CLOCK_MONOTONIC;
+	for (size_t i = 0; i < a->guest.threads_n; i++)
+		n += a->guest.threads[i]->until.active && a->guest.threads[i]->until.clock == CLOCK_MONOTONIC;
 	return n;
 }
 

@@ -166,8 +166,8 @@ void futex_timeout_look(struct agent *a)
 
 	if (a->state != AGENT_RUNNING || a->freeze || a->home_asked || a->b.head.stopped)
 		return;
-	for (size_t i = 0; i < a->threads_n; i++) {
-		struct guest_thread *g = a->threads[i];
+	for (size_t i = 0; i < a->guest.threads_n; i++) {
+		struct guest_thread *g = a->guest.threads[i];
 		bool astray = !right && g->call.phase == CALL_WAITS_HERE && may_still_wait(g);
 
 		/* It makes its call again. One that has ended meanwhile is no matter. */

@@ -25,7 +25,7 @@ static bool is_short(struct agent *a, const struct seccomp_notif *req)
 	struct timespec t;
 
 	return (relative || req->data.nr == SYS_nanosleep) &&
-	       agent_mem_read(a, args[relative ? 2 : 0], &t, sizeof(t)) == 0 && !t.tv_sec &&
+	       agent_mem_read(&a->guest, args[relative ? 2 : 0], &t, sizeof(t)) == 0 && !t.tv_sec &&
 	       (uint64_t)t.tv_nsec <= SHORT_NS;
 }
 
@@ -34,10 +34,10 @@ int sleep_call(struct guest_thread *g, const struct seccomp_notif *req)
 	/* The freezer of a control group has interrupted it, without a stop. */
 	bool again = call_is(req) == SYSC_IS_RESTART && req->data.instruction_pointer == g->slept_at;
 
-	if (g->reissue.place != REISSUE_NONE || !(again || (g->a->threads_n > 1 && is_short(g->a, req))))
+	if (g->reissue.place != REISSUE_NONE || !(again || (g->proc->threads_n > 1 && is_short(g->a, req))))
 		return 0;
 	g->slept_at = req->data.instruction_pointer;
-	return answer_by_kernel(g->a, req->id);
+	return answer_by_kernel(g->proc, req->id);
 }
 
 /* No sleep that home makes ends with this code. */

@@ -29,7 +29,7 @@ const char *cpu_counter_bad(void)
 	return bad;
 }
 
-int answer_write(struct agent *a, struct answer_out out)
+int answer_write(struct guest_process *proc, struct answer_out out)
 {
 	memcpy((void *)out.to, out.data, out.bytes);
 	return 0;

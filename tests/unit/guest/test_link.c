@@ -270,7 +270,7 @@ void agent_take_stops(struct agent *a)
 
 int preexec_hand_on(struct guest_young *y)
 {
-	y->a->young = nullptr;
+	y->proc.a->guest.young = nullptr;
 	did("agent");
 	return 0;
 }
@@ -354,7 +354,9 @@ static struct agent *running(void)
 	memset(&now, 0, sizeof(now));
 	buf_release(&a.later);
 	free(a.link_end);
-	a = (struct agent){.state = AGENT_RUNNING, .link = (struct link *)&now, .threads = threads, .threads_n = 1};
+	a = (struct agent){.state = AGENT_RUNNING,
+			   .link = (struct link *)&now,
+			   .guest = {.a = &a, .threads = threads, .threads_n = 1}};
 	a.epoch = &epoch;
 	a.postcopy = &postcopy;
 	a.link_end = agent_link_new(&messages_reader);
@@ -435,7 +437,7 @@ static void the_image_is_given_when_all_stand(void **state)
 	sends(WIRE_FREEZE);
 	sends(WIRE_REPLY); /* of the call that the guest is in */
 	assert_string_equal(after_event(a), "freeze reply( )");
-	a->threads[0]->t.stop = TRACEE_EVENT;
+	a->guest.threads[0]->t.stop = TRACEE_EVENT;
 	now.did[0] = '\0';
 	agent_step(a);
 	assert_string_equal(now.did, "image");
@@ -516,8 +518,8 @@ static void the_image_waits_for_threads_that_begin_or_end(void **state)
 		struct agent *a = running();
 
 		a->freeze = FREEZE_WHOLE;
-		a->threads[0]->t.stop = TRACEE_EVENT;
-		a->threads[0]->phase = i;
+		a->guest.threads[0]->t.stop = TRACEE_EVENT;
+		a->guest.threads[0]->phase = i;
 		assert_int_equal(agent_next(a), next[i]);
 	}
 }
@@ -549,8 +551,8 @@ static void the_image_waits_only_for_calls_that_home_has(void **state)
 		struct agent *a = running();
 
 		a->freeze = FREEZE_WHOLE;
-		a->threads[0]->t.stop = TRACEE_EVENT;
-		a->threads[0]->call.phase = i;
+		a->guest.threads[0]->t.stop = TRACEE_EVENT;
+		a->guest.threads[0]->call.phase = i;
 		assert_int_equal(agent_next(a), next[i]);
 	}
 }
@@ -581,14 +583,14 @@ static void who_stands_is_looked_after_before_the_image(void **state)
 	static_assert(YOUNG_PHASE__MAX == 6, "a new phase needs its row");
 	for (unsigned i = 0; i < YOUNG_PHASE__MAX; i++) {
 		struct agent *a = running();
-		struct guest_young y = {.a = a, .phase = i};
+		struct guest_young y = {.proc.a = a, .phase = i};
 
-		a->young = &y;
+		a->guest.young = &y;
 		a->stops = true;
 		a->freeze = FREEZE_WHOLE;
-		a->threads[0]->t.stop = TRACEE_EVENT;
+		a->guest.threads[0]->t.stop = TRACEE_EVENT;
 		assert_string_equal(after_event(a), expected[i]);
-		a->young = nullptr;
+		a->guest.young = nullptr;
 	}
 }
 

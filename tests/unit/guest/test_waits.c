@@ -63,11 +63,11 @@ struct guest {
 
 static void a_guest(struct guest *g, pid_t pid)
 {
-	*g = (struct guest){.g = {.a = &g->a, .t = {.pid = pid}}};
+	*g = (struct guest){.g = {.a = &g->a, .proc = &g->a.guest, .t = {.pid = pid}}};
 	g->list[0] = &g->g;
 	g->a.state = AGENT_RUNNING;
-	g->a.threads = g->list;
-	g->a.threads_n = 1;
+	g->a.guest.threads = g->list;
+	g->a.guest.threads_n = 1;
 	g->a.clock = &g->clock;
 	g->a.waits = &g->waits;
 	g->clock.known = true;

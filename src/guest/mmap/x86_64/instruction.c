@@ -14,7 +14,7 @@ bool instruction_decode(struct guest_thread *g)
 	struct user_fpregs_struct vectors;
 	struct regs regs;
 
-	if (tracee_get_regs(&g->t, &regs) < 0 || agent_mem_read(g->a, REG_IP(&regs), code, sizeof(code)) < 0 ||
+	if (tracee_get_regs(&g->t, &regs) < 0 || agent_mem_read(g->proc, REG_IP(&regs), code, sizeof(code)) < 0 ||
 	    !access_decode(code, &regs, &g->access))
 		return false;
 	if (g->access.vector < 0 || g->access.op == ACCESS_LOAD)

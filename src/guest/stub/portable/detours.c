@@ -22,7 +22,7 @@ int detours_stopped(struct guest_thread *g, short_call_fn repeats)
 	return 0;
 }
 
-void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats)
+void detours_hide(struct guest_process *proc, struct regs *regs, short_call_fn repeats)
 {
 }
 

@@ -49,45 +49,46 @@ static bool write_stubs(const struct agent *a)
 }
 
 /* False: it is in neither. */
-static bool leave_stubs(struct agent *a, struct regs *regs, struct window *table, short_call_fn repeats)
+static bool leave_stubs(struct guest_process *proc, struct regs *regs, struct window *table, short_call_fn repeats)
 {
 	struct direct_saved saved = {0};
 
 	/* Only a thread whose memory has gone, and that never runs again, finds nothing there. */
-	if (direct_has_saved(REG_IP(regs), stub_of(a)))
-		(void)!tracee_read(main_tracee(a), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
-	if (direct_has_result(regs, stub_of(a)) &&
-	    repeats(a, (unsigned)saved.nr,
+	if (direct_has_saved(REG_IP(regs), stub_of(proc->a)))
+		(void)!tracee_read(process_tracee(proc), REG_SP(regs) - DIRECT_SAVED_BELOW, &saved, sizeof(saved));
+	/* A young child has no direct files. */
+	if (!process_is_young(proc) && direct_has_result(regs, stub_of(proc->a)) &&
+	    repeats(proc->a, (unsigned)saved.nr,
 		    (const uint64_t[6]){REG_ARG0(regs), saved.args[0], saved.args[1], REG_ARG3(regs)},
 		    REG_RESULT(regs)))
 		REG_RESULT(regs) = (uint64_t)-EAGAIN;
-	return direct_leave_stub(regs, stub_of(a), &saved) ||
-	       detour_leave_stub(regs, a->b.copy.stub + WINDOW_STUB_AT, table);
+	return direct_leave_stub(regs, stub_of(proc->a), &saved) ||
+	       detour_leave_stub(regs, proc->a->b.copy.stub + WINDOW_STUB_AT, table);
 }
 
-static bool leave_code(struct agent *a, struct regs *regs, struct window *table, short_call_fn repeats)
+static bool leave_code(struct guest_process *proc, struct regs *regs, struct window *table, short_call_fn repeats)
 {
-	if (!leave_stubs(a, regs, table, repeats) && !flags_leave_code(regs, a->b.copy.stub + FLAGS_CODE_AT))
+	if (!leave_stubs(proc, regs, table, repeats) && !flags_leave_code(regs, proc->a->b.copy.stub + FLAGS_CODE_AT))
 		return false;
 	flags_put_back(regs);
 	return true;
 }
 
 /* The guest may have unloaded the library. */
-static bool is_there(struct agent *a, const struct patch *p)
+static bool is_there(struct guest_process *proc, const struct patch *p)
 {
 	uint8_t now[sizeof(p->now)];
 
-	return p->n && agent_has_page(a, p->at) && tracee_read(main_tracee(a), p->at, now, p->n) == 0 &&
+	return p->n && agent_has_page(proc, p->at) && tracee_read(process_tracee(proc), p->at, now, p->n) == 0 &&
 	       memcmp(now, p->now, p->n) == 0;
 }
 
-static const struct detour *detour_at(struct agent *a, uint64_t ip)
+static const struct detour *detour_at(struct guest_process *proc, uint64_t ip)
 {
-	for (size_t i = 0; i < a->detours->n; i++) {
-		const struct detour *d = &a->detours->v[i];
+	for (size_t i = 0; i < proc->a->detours->n; i++) {
+		const struct detour *d = &proc->a->detours->v[i];
 
-		if (detour_has(d, ip) && is_there(a, &d->trampoline))
+		if (detour_has(d, ip) && is_there(proc, &d->trampoline))
 			return d;
 	}
 	return nullptr;
@@ -106,7 +107,7 @@ static bool is_behind_code(struct agent *a, const struct image_maps *m, const st
 
 	while (first > m->v && first->offset && first[-1].file == v->file)
 		first--;
-	return !first->offset && elf_code_ends_before(&(struct elf_file){read_mapped, a, first->start}, offset);
+	return !first->offset && elf_code_ends_before(&(struct elf_file){read_mapped, &a->guest, first->start}, offset);
 }
 
 static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *d, uint32_t nr)
@@ -124,8 +125,8 @@ static bool plan_in(struct agent *a, const struct image_maps *m, struct detour *
 	from = from > v->start ? from : v->start;
 	to = to < t->at ? to : t->at;
 	return from < to && is_behind_code(a, m, v, t->at) &&
-	       agent_mem_read(a, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
-	       agent_mem_read(a, from, code, to - from) == 0 &&
+	       agent_mem_read(&a->guest, t->at, t->was, DETOUR_TRAMPOLINE) == 0 &&
+	       agent_mem_read(&a->guest, from, code, to - from) == 0 &&
 	       detour_plan(d, code, from, to - from, a->b.copy.stub + FLAGS_CODE_AT, nr);
 }
 
@@ -135,7 +136,7 @@ static bool plan_detour(struct agent *a, struct detour *d, uint32_t nr)
 	bool found;
 
 	maps_init(&m);
-	found = mappings_read(a, &m) == 0 && plan_in(a, &m, d, nr);
+	found = mappings_read(&a->guest, &m) == 0 && plan_in(a, &m, d, nr);
 	maps_release(&m);
 	return found;
 }
@@ -178,7 +179,7 @@ bool detour_add(struct agent *a, uint64_t ip, uint32_t nr)
 		return false;
 	if (!plan_detour(a, &d, nr)) {
 		log_info("guest %d has no room in its code for a detour: the agent answers each such call",
-			 a->home_pid);
+			 a->guest.home_pid);
 		a->detours->v[a->detours->n++] = none;
 		return false;
 	}
@@ -205,8 +206,8 @@ int detours_stopped(struct guest_thread *g, short_call_fn repeats)
 	if (!a->detours || (!failed && (g->t.stop != TRACEE_EVENT || tracee_fault_waits(&g->t))) ||
 	    tracee_get_regs(&g->t, &regs) < 0)
 		return 0;
-	if (!leave_code(a, &regs, windows_table(a), repeats)) {
-		const struct detour *d = detour_at(a, REG_IP(&regs));
+	if (!leave_code(&a->guest, &regs, windows_table(a), repeats)) {
+		const struct detour *d = detour_at(&a->guest, REG_IP(&regs));
 
 		if (!d)
 			return 0;
@@ -216,30 +217,30 @@ int detours_stopped(struct guest_thread *g, short_call_fn repeats)
 	return tracee_set_regs(&g->t, &regs);
 }
 
-void detours_hide(struct agent *a, struct regs *regs, short_call_fn repeats)
+void detours_hide(struct guest_process *proc, struct regs *regs, short_call_fn repeats)
 {
 	const struct detour *d;
 
-	if (!a->detours)
+	if (!proc->a->detours)
 		return;
-	(void)leave_code(a, regs, nullptr, repeats); /* a young process gets its agent wherever it stands */
-	d = detour_at(a, REG_IP(regs));
+	(void)leave_code(proc, regs, nullptr, repeats); /* a young process gets its agent wherever it stands */
+	d = detour_at(proc, REG_IP(regs));
 	if (d)
 		detour_hide(d, regs);
 }
 
 static int restore_patch(struct agent *a, const struct patch *p)
 {
-	return is_there(a, p) ? tracee_write(main_tracee(a), p->at, p->was, p->n) : 0;
+	return is_there(&a->guest, p) ? tracee_write(main_tracee(a), p->at, p->was, p->n) : 0;
 }
 
 static int uninstall_detour(struct agent *a, const struct detour *d)
 {
 	int r;
 
-	if (!is_there(a, &d->trampoline))
+	if (!is_there(&a->guest, &d->trampoline))
 		return 0;
-	r = is_there(a, &d->site) ? write_site(a, &d->site, d->site.was) : 0;
+	r = is_there(&a->guest, &d->site) ? write_site(a, &d->site, d->site.was) : 0;
 	if (a->family->shares) /* threads of its maker may be on the rest of the way */
 		return r;
 	for (size_t i = 0; r == 0 && i < DETOUR_HOPS; i++)

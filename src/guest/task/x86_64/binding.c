@@ -11,7 +11,7 @@
 
 int binding_stopped(struct guest_thread *g)
 {
-	struct sigframe_memory mem = {agent_mem_read, agent_mem_write, g->a};
+	struct sigframe_memory mem = {agent_mem_read, agent_mem_write, g->proc};
 	struct regs regs;
 	struct cpu_layout here;
 	int r;
@@ -39,7 +39,7 @@ static int write_present(void *ctx, uint64_t addr, const void *p, size_t n)
 
 int binding_leaves(struct guest_thread *g)
 {
-	struct sigframe_memory mem = {read_present, write_present, main_tracee(g->a)};
+	struct sigframe_memory mem = {read_present, write_present, process_tracee(g->proc)};
 	struct cpu_layout here;
 
 	cpu_layout_here(&here);

@@ -34,7 +34,7 @@ int cpu_hiding_prepare(struct agent *a, struct err *e)
 
 int cpu_hiding_stopped(struct guest_thread *g)
 {
-	struct trap_code code = {agent_read_code, g->a, 0};
+	struct trap_code code = {agent_read_code, g->proc, 0};
 	struct regs regs;
 
 	if (!shown.n || g->t.stop != TRACEE_SIGNAL || g->signal == SIGNAL_FAULT_ASKED ||
