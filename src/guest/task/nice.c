@@ -48,7 +48,7 @@ int nice_told(struct agent *a, const uint8_t *body, size_t n)
 
 	if (r < 0 || m.nice > NICE_MAX)
 		return -EPROTO;
-	g = thread_of_tid(a, m.tid);
+	g = thread_of_tid(&a->guest, m.tid);
 	if (g) {
 		g->nice = m.nice;
 		apply_nice(g);
@@ -68,11 +68,10 @@ void nice_look(struct agent *a)
 	if (yields == a->nice->yields || yields < 0 || yields > NICE_MAX)
 		return;
 	/* Where the kernel weighs sessions, sched(7), only that counts. It lets only some be changed at once. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/autogroup", main_tracee(a)->pid);
 	(void)snprintf(text, sizeof(text), "%d", yields);
-	if (file_write(path, text, strlen(text)) == -EAGAIN)
+	if (file_write(proc_path(main_tracee(a)->pid, "autogroup"), text, strlen(text)) == -EAGAIN)
 		return;
 	a->nice->yields = yields;
-	for (i = 0; i < a->threads_n; i++)
-		apply_nice(a->threads[i]);
+	for (i = 0; i < a->guest.threads_n; i++)
+		apply_nice(a->guest.threads[i]);
 }

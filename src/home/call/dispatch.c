@@ -7,6 +7,7 @@
 #include "dispatch.h"
 #include "calls.h"
 #include "finish.h"
+#include "home/checkpoint/undo/effects.h"
 #include "home/core/buffers.h"
 #include "home/core/mailbox.h"
 #include "home/loan/loans.h"
@@ -22,7 +23,6 @@
 #include "home/task/threads.h"
 #include "home/transport/link.h"
 #include "home/transport/stats.h"
-#include "home/undo/effects.h"
 #include "partial_io.h"
 #include "post.h"
 #include "procfs.h"
@@ -177,7 +177,7 @@ int call_receive(struct shepherd *s, const uint8_t *body, size_t n)
 	if (r == 0)
 		r = check_permitted(d);
 	if (r == 0 && fault_point(FAULT_SHEP_CALL) < 0)
-		deputy_lost(s, "fault point shep-call");
+		return deputy_lost(s, "fault point shep-call");
 	if (r < 0)
 		return r;
 	call_count(s, &m);

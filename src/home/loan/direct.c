@@ -12,8 +12,8 @@
  * anew when it has it back; it offers none that the process has locked, mapped or opened twice.
  */
 #include "direct_table.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
-#include "home/undo/undo.h"
 #include "lent.h"
 #include "late_errors.h"
 #include "deferred.h"
@@ -67,13 +67,16 @@ struct direct *direct_new(void)
 	return all;
 }
 
+/* The lease of a temporary file is not given up, because in a child's shepherd it is still the parent's. */
+void direct_release(struct shepherd *s, struct loan *l)
+{
+	remove_file(s, (struct direct_file *)l);
+}
+
 void direct_forget(struct shepherd *s)
 {
 	struct direct *all = s->loans->direct;
-	struct direct_file *f;
 
-	for (size_t i = 0; (f = next_file(s, &i));)
-		remove_file(s, f); /* a maker's shepherd keeps its lease */
 	all->passed = 0;
 	all->wants_turn = false;
 	memset(all->hosts, 0, sizeof(all->hosts));
@@ -394,17 +397,9 @@ int loans_allow_direct(struct shepherd *s, bool allowed, struct wire_bytes loose
 	return r < 0 ? r : shepherd_send(s);
 }
 
-void direct_broken(struct shepherd *s)
+bool direct_temporary_must_end(struct shepherd *s, struct loan *l, enum loan_check check)
 {
-	struct direct_file *f;
-	bool any = false;
-
-	for (size_t i = 0; (f = next_file(s, &i));) {
-		if (f->kind == DIRECT_TEMPORARY && fcntl(f->own, F_GETLEASE) != F_WRLCK)
-			any |= loan_recall(s, &f->loan) == 0;
-	}
-	if (any)
-		(void)!shepherd_send(s);
+	return fcntl(((struct direct_file *)l)->own, F_GETLEASE) != F_WRLCK;
 }
 
 int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
@@ -417,8 +412,7 @@ int direct_content(struct shepherd *s, const uint8_t *body, size_t n)
 	if (!f || m.at > INT64_MAX - DIRECT_PIECE)
 		return -EPROTO;
 	s->bytes_in += m.content.len;
-	temporary_put(s, f->own, &f->back, m.content, m.at);
-	return 0;
+	return temporary_put(s, f->own, &f->back, m.content, m.at);
 }
 
 /* A client that finds a file changed drops its pages, but that of NFS does not while the file is open for writing:
@@ -446,8 +440,11 @@ static int take_back_used(struct shepherd *s, struct direct_file *f, const struc
 		if (t->data[LOAN_TAG_STAT].len != sizeof(st))
 			return -EPROTO;
 		memcpy(&st, t->data[LOAN_TAG_STAT].data, sizeof(st));
-		temporary_finish(s, f->own, &f->back, &st, position);
-		temporary_replace_soon(s, &f->back, f->loan.fds, f->loan.fds_n);
+		r = temporary_finish(s, f->own, &f->back, &st, position);
+		if (r == 0)
+			r = temporary_replace_soon(s, &f->back, f->loan.fds, f->loan.fds_n);
+		if (r < 0)
+			return r;
 	} else if (lseek(f->own, (off_t)position, SEEK_SET) < 0) {
 		r = -errno;
 	}
@@ -486,6 +483,8 @@ int direct_returned(struct shepherd *s, struct loan *l, enum loan_how how, const
 	note_answer(s, f, how);
 	if (how == LOAN_USED)
 		r = take_back_used(s, f, t);
+	if (fate_is_pending(s))
+		return -ECANCELED;
 	if (how == LOAN_CLOSED)
 		r = deferred_add(s, (struct owed_call){.nr = SYS_close, .fd = l->fd});
 	if (f->kind == DIRECT_TEMPORARY)

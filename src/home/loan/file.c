@@ -8,8 +8,8 @@
 #include "lent.h"
 #include "home/core/deputy.h"
 #include "direct.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/lookup.h"
-#include "home/undo/undo.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -211,17 +211,18 @@ static int offer_file(struct deputy *d, int64_t ret)
 int files_offer(struct deputy *d, int64_t ret)
 {
 	struct shepherd *s = d->s;
+	bool may_have_met_lease = (ret == -EAGAIN || ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr);
 	int r;
 
-	/* If it has met a lease of ours, the host hears of that before the reply, and makes the call again. */
-	if ((ret == -EAGAIN || ret == -ERESTARTSYS_) && sysc_has_path(d->call.m.nr))
-		loans_broken(s);
+	/* The recall reaches the host before the reply, and the host makes the call again. */
+	if (may_have_met_lease && loans_broken(s) < 0)
+		return -ECANCELED;
 	sharers_note_trip(d);
 	r = changes_writes(&d->call.m) ? files_recall_ahead(s) : recall_emptied(d);
 	if (r == 0 && (ret == -ENOSPC || sysc_stores(d->call.m.nr))) /* writing ahead counts on free space */
 		r = loans_review(s);
 	if (r == 0)
-		r = reads_before_news(s);
+		r = loans_check_positions(s);
 	if (r == 0)
 		r = direct_offer(d, ret);
 	if (r < 0 || shepherd_moves(s) || !loans_are_allowed(s))
@@ -273,12 +274,29 @@ int file_served(struct shepherd *s, const uint8_t *body, size_t n)
 	return 0;
 }
 
+int files_synced(struct shepherd *s, struct loan *l, const struct wire_loan_sync *m)
+{
+	struct shepherd_file *f = file_of(l);
+
+	if (m->what == LOAN_SYNC_CLOEXEC)
+		return deferred_add(s, (struct owed_call){SYS_fcntl, l->fd, {F_SETFD, FD_CLOEXEC}});
+	if (m->what != LOAN_SYNC_POSITION)
+		return -EPROTO;
+	return f->waiters.n ? reads_position_told(s, f, m->value) : writes_position_told(s, f, m->value);
+}
+
+void files_recalled(struct shepherd *s, struct loan *l)
+{
+	file_of(l)->recalled_ns = clock_mono_ns();
+}
+
+void files_release(struct shepherd *s, struct loan *l)
+{
+	lent_remove(s, file_of(l));
+}
+
 void files_forget(struct shepherd *s)
 {
-	struct shepherd_file *f;
-
-	for (size_t i = 0; (f = lent_next(s, LOANS_FILES, &i));)
-		lent_remove(s, f);
 	reserves_forget(s);
 	long_call_forget(s);
 	free(s->loans->owed);

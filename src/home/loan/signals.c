@@ -16,13 +16,13 @@
  */
 #include "signals.h"
 #include "direct.h"
+#include "home/checkpoint/undo/undo.h"
 #include "home/core/deputy.h"
 #include "home/core/mailbox.h"
 #include "home/signal/actions.h"
 #include "home/signal/lent_mask.h"
 #include "home/signal/signals.h"
 #include "home/signal/stop.h"
-#include "home/undo/undo.h"
 #include "lent.h"
 #include "loans.h"
 
@@ -196,6 +196,8 @@ static int take_actions(struct deputy *d, struct wire_bytes actions, uint64_t le
 	struct loan_action x;
 	int r = stop_deputy(d);
 
+	if (r < 0)
+		return r;
 	undo_note_effect(d->s, EFFECT_CALL, sysc_name(SYS_rt_sigaction));
 	for (size_t at = 0; r == 0 && at < actions.len; at += sizeof(x)) {
 		memcpy(&x, actions.data + at, sizeof(x));

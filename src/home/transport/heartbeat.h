@@ -18,12 +18,12 @@ struct heartbeat {
 	bool told_change; /* godwitd was told of new figures after the last answer. */
 	bool told_silence; /* godwitd was told that the link is silent. */
 	bool told_owner; /* The process's owner was told of the silence. */
-	uint64_t ping_id, sent_ns, calls; /* These are the last ping's id and time, and the number of calls by then. */
+	uint64_t ping_id, sent_ns, calls; /* These are the id, the time and s->calls at the last ping. */
 	unsigned calm; /* This many pings in a row have changed nothing for the guest. */
 	bool guest_calm; /* The host says that the guest is calm. */
 	uint64_t due_ns; /* The next LINK_PING is due at this time; 0 means that none is. */
 	uint64_t slept_ns; /* This was clock_slept_ns() at the last LINK_PONG. */
-	uint64_t stalled_ns; /* The shepherd has been stalled for this long since then. */
+	uint64_t stalled_ns; /* The shepherd has been stalled for this long since the last LINK_PONG. */
 	long io_priority; /* ioprio_get(2) last returned this for the process. */
 	uint32_t patience; /* godwitd has set this many seconds; 0 means that it has not. */
 	uint8_t treat; /* This is an enum process_treat from godwitd, which LINK_PING passes on. */
@@ -46,17 +46,18 @@ void heartbeat_awaits_host(struct shepherd *s, uint64_t since_ns);
 /* Reports a long silence during such a wait for a message. */
 void heartbeat_heard_nothing(struct shepherd *s, uint64_t since_ns);
 void heartbeat_heard(struct shepherd *s); /* Records that a message has arrived from the host. */
-/* Is called when the link is lost. Ends the process with an explanation if home's own silence has caused that. */
-void heartbeat_blame_home(struct shepherd *s);
+/* Is called when the link is lost. Fails with an explanation if home's own silence has caused that. */
+[[nodiscard]] int heartbeat_blame_home(struct shepherd *s);
 uint64_t heartbeat_patience_ns(const struct shepherd *s);
 uint64_t heartbeat_wait_ns(const struct shepherd *s); /* Returns the patience, or less while a checkpoint holds. */
-[[noreturn]] void heartbeat_give_up(struct shepherd *s); /* Gives up a host that was silent for that long. */
+[[nodiscard]] int heartbeat_give_up(struct shepherd *s); /* Gives up a host that was silent for that long. */
 void shepherd_clocks(uint64_t *mono, uint64_t *real, uint64_t *boot);
 /* Discounts the time up to `until_ns` for which the shepherd was stalled from the host's silence. */
 void heartbeat_note_stall(struct shepherd *s, uint64_t until_ns);
 /* Reports a silent link, or the end of its silence, to godwitd. After a while, it also tells the process's owner. */
 void heartbeat_report_silence(struct shepherd *s);
-/* Schedules the next LINK_PING in `ns` nanoseconds, unless the process is on disk. */
+/* Schedules the next LINK_PING in `ns` nanoseconds, unless the process is on disk. Without memory for the timer, the
+ * process is lost after the present event. */
 void heartbeat_schedule(struct shepherd *s, uint64_t ns);
 
 #endif
