@@ -8,7 +8,7 @@
  */
 #include <ctype.h>
 #include <string.h>
-#include "cli/core/cli.h"
+#include "parse.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
 #include "sandbox/sandbox.h"

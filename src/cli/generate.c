@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "cli/core/cli.h"
+#include "parse.h"
 
 /* Text with the characters escaped that mean something to scdoc. */
 static void man_text(const char *text)

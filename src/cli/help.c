@@ -5,7 +5,7 @@
  */
 #include <errno.h>
 #include <string.h>
-#include "cli/core/cli.h"
+#include "parse.h"
 #include "cli/core/out.h"
 
 #define HELP_WIDTH 79

@@ -1,8 +1,8 @@
 cli_sources = files(
-  'complete.c', 'help.c', 'sim.c', 'verbs.c',
+  'complete.c', 'help.c', 'parse.c', 'sim.c', 'verbs.c',
   'admin/clients.c', 'admin/doctor.c', 'admin/doctor_units.c', 'admin/enrol.c', 'admin/init.c', 'admin/join.c', 'admin/leave.c',
     'admin/left.c', 'admin/node.c', 'admin/renew_key.c', 'admin/token.c',
-  'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/parse.c', 'core/reason.c', 'core/signal_process.c',
+  'core/arguments.c', 'core/cli.c', 'core/client.c', 'core/events.c', 'core/feed.c', 'core/out.c', 'core/reason.c', 'core/signal_process.c',
     'core/trace_watch.c',
   'exec/broker.c', 'exec/exec.c', 'exec/local.c', 'exec/signals.c', 'exec/streams.c',
   'make/commands.c', 'make/jobs.c', 'make/make.c', 'make/messages.c', 'make/nodes.c', 'make/pid.c', 'make/progress.c', 'make/recipe.c',

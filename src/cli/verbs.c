@@ -3,7 +3,7 @@
  * The table of verbs. Promise: whatever a user can type stands here once, with its help and examples; parser, help,
  * manual page and completion are made from it. Must not: contain code.
  */
-#include "cli/core/cli.h"
+#include "parse.h"
 
 #define END_OPTIONS {0, nullptr, nullptr, nullptr}
 #define END_EXAMPLES {nullptr, nullptr}

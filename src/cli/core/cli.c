@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * From main() to the verb, and from an error to an exit code. Promise: every way out gives a code of exits.def, and
- * a full disk or closed pipe behind stdout is noticed. Must not: know a verb by name.
- */
+/* The ways in which the command ends. Promise: each gives a code of exits.def. Must not: know a verb by name. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -90,30 +87,4 @@ int cli_end_as(int status)
 	(void)raise(WTERMSIG(status));
 	(void)sigprocmask(SIG_UNBLOCK, &set, nullptr);
 	return 128 + WTERMSIG(status);
-}
-
-int cli_main(int argc, char **argv)
-{
-	struct err e = {0};
-	struct cli cx;
-	int code;
-
-	if (cli_parse(&cx, argc, argv, &e) < 0) {
-		(void)cli_fail(&e);
-		return cx.verb && cx.verb->command ? CLI_SELF : CLI_USAGE;
-	}
-	if (cx.help) {
-		if (cx.verb == cli_find(cli_verbs, "help") && cx.argc == 0)
-			cli_help_overview(stdout);
-		else
-			cli_help_verb(stdout, cx.parent, cx.verb);
-		code = CLI_OK;
-	} else {
-		code = cx.verb->run(&cx);
-	}
-	if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_OK) {
-		(void)fprintf(stderr, "godwit: cannot write the output: %s\n", strerror(errno));
-		code = CLI_FAILED;
-	}
-	return code;
 }

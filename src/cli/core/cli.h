@@ -61,25 +61,9 @@ struct cli {
 	char **words; /* the verb and its options, up to argv; nullptr: no verb was typed */
 };
 
-extern const struct cli_verb cli_verbs[]; /* the table */
-extern const struct cli_option cli_common_options[];
-
-/* Understands a command line; does nothing else. argv[0] is skipped; argv may be reordered. 0, or -EINVAL with a
- * sentence that names the nearest word for a typo; ret->verb then says how far it came (may be nullptr). */
-[[nodiscard]] int cli_parse(struct cli *ret, int argc, char **argv, struct err *e);
-/* Parses and runs; the whole program. Returns the exit code. */
-int cli_main(int argc, char **argv);
-
 /* The argument of an option, "" for a switch, nullptr when not given. The name must be in the verb's table. */
 const char *cli_value(const struct cli *cx, const char *name);
 bool cli_given(const struct cli *cx, const char *name);
-const struct cli_verb *cli_find(const struct cli_verb *list, const char *name);
-/* Says that the word is no verb, and what may have been meant. Always -EINVAL. */
-int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *e);
-/* The name in the list that is at most two slips away from the word, or nullptr. */
-const char *cli_nearest(const struct cli_verb *list, const char *word);
-/* Slips (insert, drop, change, swap neighbours) between two words; bytes. Words beyond 32 bytes count as 99. */
-unsigned cli_distance(const char *a, const char *b);
 
 /* Says "godwit: sentence" on stderr and returns the exit code of the error's class. */
 int cli_fail(const struct err *e);
@@ -99,10 +83,6 @@ int cli_exec(char **argv);
 /* The exit code of a command that has ended with this status of wait(2); if a signal has ended it, the same one ends
  * this process, so that a shell sees what has happened. */
 int cli_end_as(int status);
-
-void cli_help_overview(FILE *f);
-void cli_help_verb(FILE *f, const struct cli_verb *parent, const struct cli_verb *v);
-void cli_synopsis(FILE *f, const struct cli_verb *parent, const struct cli_verb *v);
 
 /* Whose processes are away is told so on their terminals; what: why that matters now. */
 void cli_tell_left(const char *at, const char *what);

@@ -19,7 +19,7 @@
 #include <cmocka.h>
 #include "base/clock.h"
 #include "base/file.h"
-#include "cli/core/cli.h"
+#include "cli/parse.h"
 #include "cli/core/client.h"
 #include "cli/core/out.h"
 #include "cli/core/reason.h"

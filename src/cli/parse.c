@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * From a command line to a row of the table of verbs.
- * Promise: pure; any argument list gives a result or one sentence. Must not: run a verb or print.
+ * Promise: any argument list gives a result or one sentence, and a full disk or a closed pipe behind stdout is noticed.
+ * Must not: run a verb or print, except in cli_main().
  */
+#include "parse.h"
+
+#include <assert.h>
 #include <errno.h>
 #include <getopt.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include "base/size.h"
-#include "cli.h"
 
 #define WORD_MAX 32
 #define OWN_BASE 256 /* getopt values above all letters: this + index of an option, */
@@ -86,7 +87,7 @@ int cli_unknown_verb(const struct cli_verb *list, const char *word, struct err *
 		const char *word, *instead;
 	} words[] = {
 #define WORD(word, instead) {word, instead},
-#include "cli/words.def"
+#include "words.def"
 #undef WORD
 	};
 	const char *nearest = cli_nearest(list, word);
@@ -317,72 +318,28 @@ int cli_parse(struct cli *ret, int argc, char **argv, struct err *e)
 	return check_count(ret, e);
 }
 
-const char *cli_value(const struct cli *cx, const char *name)
+int cli_main(int argc, char **argv)
 {
-	for (int i = 0; cx->verb->options && cx->verb->options[i].name; i++) {
-		if (strcmp(cx->verb->options[i].name, name) == 0)
-			return cx->values[i];
+	struct err e = {0};
+	struct cli cx;
+	int code;
+
+	if (cli_parse(&cx, argc, argv, &e) < 0) {
+		(void)cli_fail(&e);
+		return cx.verb && cx.verb->command ? CLI_SELF : CLI_USAGE;
 	}
-	return nullptr;
-}
-
-bool cli_given(const struct cli *cx, const char *name)
-{
-	return cli_value(cx, name) != nullptr;
-}
-
-int cli_pid(const char *word, int64_t *ret, struct err *e)
-{
-	char *end;
-	long v;
-
-	errno = 0;
-	v = strtol(word, &end, 10);
-	if (errno || *end || end == word || word[0] < '0' || word[0] > '9' || v < 1 || v > (1 << 22))
-		return err_set(e, -EINVAL, "\"%.60s\" is no process id", word);
-	*ret = v;
-	return 0;
-}
-
-int cli_number(const char *word, const char *what, double min, double max, double *ret, struct err *e)
-{
-	char *end;
-	double v;
-
-	errno = 0;
-	v = strtod(word, &end);
-	if (errno || *end || end == word || !isfinite(v) || v < min || v > max)
-		return err_set(e, -EINVAL, "\"%.60s\" is no %s; it must be a number from %g to %g", word, what, min,
-			       max);
-	*ret = v;
-	return 0;
-}
-
-int cli_size(const char *word, uint64_t *ret, struct err *e)
-{
-	long double v;
-
-	if (size_parse(word, &v) < 0 || v > 1e15L)
-		return err_set(e, -EINVAL, "\"%.60s\" is no size; write for instance 512M or 2G", word);
-	*ret = (uint64_t)v;
-	return 0;
-}
-
-int cli_seconds(const char *word, uint64_t *ret, struct err *e)
-{
-	static const struct {
-		char unit;
-		unsigned seconds;
-	} units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}};
-	char *end;
-	unsigned long n = strtoul(word, &end, 10);
-	size_t i;
-
-	for (i = 0; i < ARRAY_SIZE(units); i++) {
-		if (end == word || n == 0 || n > 1000000 || *end != units[i].unit || end[1])
-			continue;
-		*ret = (uint64_t)n * units[i].seconds;
-		return 0;
+	if (cx.help) {
+		if (cx.verb == cli_find(cli_verbs, "help") && cx.argc == 0)
+			cli_help_overview(stdout);
+		else
+			cli_help_verb(stdout, cx.parent, cx.verb);
+		code = CLI_OK;
+	} else {
+		code = cx.verb->run(&cx);
 	}
-	return err_set(e, -EINVAL, "\"%.60s\" is no time; write for instance 90s, 15m, 12h or 30d", word);
+	if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_OK) {
+		(void)fprintf(stderr, "godwit: cannot write the output: %s\n", strerror(errno));
+		code = CLI_FAILED;
+	}
+	return code;
 }
