@@ -20,7 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "node/cluster/absent.h"
-#include "node/process/accounts.h"
+#include "node/report/accounts.h"
 #include "node/cluster/address.h"
 #include "base/fault.h"
 #include "base/file.h"
@@ -38,16 +38,15 @@
 #include "node/host/evict.h"
 #include "node/host/exec.h"
 #include "node/host/guest_memory.h"
-#include "node/move/helpers.h"
 #include "node/move/stopped.h"
 #include "node/move/homecoming.h"
 #include "node/api/interface.h"
 #include "node/report/day.h"
-#include "node/process/job_limits.h"
+#include "node/move/job_limits.h"
 #include "node/cluster/join.h"
 #include "node/core/launcher.h"
 #include "node/report/lifecycle.h"
-#include "node/core/lookup.h"
+#include "node/cluster/lookup.h"
 #include "node/cluster/members.h"
 #include "node/api/methods.h"
 #include "node/report/metrics.h"
@@ -62,80 +61,23 @@
 #include "node/balance/policy.h"
 #include "node/process/processes.h"
 #include "node/cluster/questions.h"
-#include "node/balance/record.h"
+#include "node/core/record.h"
 #include "node/move/relink.h"
 #include "node/move/roster.h"
-#include "node/balance/speed.h"
-#include "node/core/state.h"
+#include "node/core/speed.h"
+#include "node/cluster/state.h"
 #include "node/report/explain.h"
 #include "node/cluster/renewal.h"
 #include "node/core/key_monitor.h"
+#include "helper_messages.h"
+#include "hooks.h"
+#include "node/process/sample.h"
 #include "node/report/trial.h"
 #include "privilege/own_filter.h"
 #include "privilege/rights.h"
 
 #define SAMPLE_NS NSEC_PER_SEC
 #define NOBODY 65534
-
-/* ---- membership ------------------------------------------------------------------------------------------------- */
-
-int node_enter(struct node *n, struct err *e)
-{
-	int r = 0;
-
-	if (!n->keys)
-		r = key_monitor_load(n, e);
-	if (r == 0)
-		r = members_load(n, e);
-	if (r < 0)
-		return r;
-	n->incarnation = clock_real_ns();
-	r = policy_open(n, e);
-	if (r == 0)
-		r = peers_listen(n, e);
-	if (r == 0)
-		r = state_save(n, e);
-	return r;
-}
-
-void node_exit(struct node *n)
-{
-	char path[300];
-
-	moves_free(n);
-	offers_free(n);
-	overview_free(n);
-	questions_free(n);
-	peer_calls_free(n);
-	start_queue_free(n);
-	exec_free(n);
-	clients_forget(n);
-	renewal_free(n);
-	peers_close(n);
-	members_forget(n);
-	keys_free(take_ptr(n->keys));
-	n->leaving = n->expelling = false;
-	(void)!policy_open(n, nullptr);
-	(void)snprintf(path, sizeof(path), "%s/peers.json", n->cfg.state_dir);
-	(void)unlink(path);
-}
-
-int node_enter_new(struct node *n, struct err *e)
-{
-	bool stay = n->stay, blocked = n->blocked;
-	int r = fault_point(FAULT_KEYS_STORED) < 0 ? err_reason(e, REASON_FAULT, -EIO, "fault point keys-stored")
-						   : node_enter(n, e);
-
-	if (r == 0)
-		return 0;
-	node_exit(n);
-	(void)!key_monitor_forget(n, nullptr);
-	state_forget(n);
-	n->stay = stay;
-	n->blocked = blocked;
-	(void)!policy_open(n, nullptr);
-	return r;
-}
 
 /* ---- once a second ---------------------------------------------------------------------------------------------- */
 
@@ -155,14 +97,14 @@ static void measure_speed_again(struct node *n)
 static void on_second(void *arg)
 {
 	struct node *n = arg;
-	uint64_t now = clock_mono_ns(), dt = now - n->sampler.last_ns;
-	uint32_t cpus = n->sampler.cpus_milli;
-	uint64_t memory = n->sampler.mem_total;
+	uint64_t now = clock_mono_ns(), dt = now - n->sampler->last_ns;
+	uint32_t cpus = n->sampler->cpus_milli;
+	uint64_t memory = n->sampler->mem_total;
 
 	n->second = loop_add_timer(n->loop, now + SAMPLE_NS, on_second, n);
-	if (sampler_step(&n->sampler, now) < 0)
+	if (sampler_step(n->sampler, now) < 0)
 		log_debug("/proc cannot be read");
-	if (n->sampler.cpus_milli != cpus || n->sampler.mem_total != memory)
+	if (n->sampler->cpus_milli != cpus || n->sampler->mem_total != memory)
 		policy_reconfigure(n);
 	if (speed_is_due(now - dt - n->started_ns, now - n->started_ns))
 		measure_speed_again(n);
@@ -305,11 +247,13 @@ static bool make_parts(struct node *n)
 		    (n->metrics = calloc(1, sizeof(*n->metrics))) && (n->roster = roster_new()) &&
 		    (n->owner = owner_new()) && (n->processes = processes_new()) && (n->relink = relink_new()) &&
 		    (n->room = calloc(1, sizeof(*n->room))) && (n->choices = automatic_new()) &&
-		    (n->suspend = suspend_new()) && (n->trial = calloc(1, sizeof(*n->trial)));
+		    (n->sampler = calloc(1, sizeof(*n->sampler))) && (n->suspend = suspend_new()) &&
+		    (n->trial = calloc(1, sizeof(*n->trial)));
 
 	if (made)
 		n->keys_fd = n->helper_fd = n->compress_fd = n->removed_fd = n->listen_fd = n->room->usage_fd =
 		    n->exec->fd = -1;
+	n->hooks = &daemon_hooks;
 	buf_init(&n->frame, 0);
 	return made;
 }
@@ -323,8 +267,8 @@ static int open_sockets(struct node *n, struct err *e)
 	r = control_open(n->loop, path, node_methods, n, n->uid, interface_text, &n->control, e);
 	if (r < 0)
 		return r;
-	/* Everybody may connect: a helper that has dropped to its user comes back through here. move/helpers.c says who
-	 * is believed. */
+	/* Everybody may connect: a helper that has dropped to its user comes back through here. process/helpers.c says
+	 * who is believed. */
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", n->cfg.run_dir);
 	n->helper_fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0666, e);
 	if (n->helper_fd < 0)
@@ -402,11 +346,11 @@ static int start_daemon(struct node *n, struct err *e)
 	}
 	n->incarnation = clock_real_ns();
 	n->started_ns = clock_mono_ns();
-	sampler_init(&n->sampler);
-	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : n->settings.node_cpus,
+	sampler_init(n->sampler);
+	sampler_limits(n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : n->settings.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : n->settings.node_memory, n->settings.guests_keep_cpus,
 		       n->settings.guests_keep_memory);
-	r = sampler_step(&n->sampler, n->started_ns);
+	r = sampler_step(n->sampler, n->started_ns);
 	if (r < 0)
 		return err_set(e, r, "/proc cannot be read");
 	if (policy_open(n, e) < 0 || automatic_load(n, e) < 0)
@@ -458,7 +402,7 @@ static void stop_daemon(struct node *n)
 	policy_free(n->policy);
 	record_close(n);
 	keys_free(n->keys);
-	sampler_release(&n->sampler);
+	sampler_release(n->sampler);
 	buf_release(&n->frame);
 	buf_release(&n->actions);
 	loop_free(n->loop);

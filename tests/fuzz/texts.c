@@ -17,6 +17,7 @@
 #include "image/procfs.h"
 #include "node/core/control.h"
 #include "node/core/node.h"
+#include "node/process/sample.h"
 #include "link/token_text.h"
 #include "sim/sim.h"
 

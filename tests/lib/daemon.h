@@ -16,6 +16,7 @@ int godwitd_main(int argc, char **argv);
 #include "node/main.c"
 #undef main
 #include "keys/requests.h"
+#include "node/cluster/gossip.h"
 
 static struct node me;
 static char daemon_dir[] = "/tmp/godwit-daemon-XXXXXX";
@@ -104,8 +105,8 @@ static inline void daemon_up(void)
 	daemon_has_keys();
 	me.incarnation = clock_real_ns();
 	me.started_ns = clock_mono_ns();
-	sampler_init(&me.sampler);
-	daemon_must(sampler_step(&me.sampler, me.started_ns), "/proc");
+	sampler_init(me.sampler);
+	daemon_must(sampler_step(me.sampler, me.started_ns), "/proc");
 	daemon_must(policy_open(&me, &e), e.text);
 	daemon_has_launcher();
 	(void)snprintf(path, sizeof(path), "%s/control.sock", daemon_dir);

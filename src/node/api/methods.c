@@ -5,8 +5,12 @@
  */
 #include "methods.h"
 
+#include "node_set.h"
+#include "node/cluster/clients.h"
 #include "node/report/doctor.h"
 #include "node/core/node.h"
+#include "node/report/metrics.h"
+#include "node/report/overview.h"
 
 const struct control_method node_methods[] = {
     {"org.godwit.Init", method_init, ACCESS_ADMIN, false},

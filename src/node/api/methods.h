@@ -29,13 +29,7 @@ struct departure *departure_new(void); /* nullptr: out of memory */
 void method_leave(struct request *req);
 void leave_check(struct node *n); /* goes on with Leave when nothing is away or here any more */
 void method_nodes(struct request *req);
-void method_node_set(struct request *req);
 void method_status(struct request *req);
-json_t *nodes_json(struct node *n); /* as Nodes lists them */
-/* report/metrics.c */
-void method_metrics(struct request *req);
-/* report/overview.c */
-void method_cluster(struct request *req);
 /* methods_process.c */
 void method_processes(struct request *req);
 void method_where(struct request *req);
@@ -45,11 +39,6 @@ void method_pin(struct request *req);
 void method_treat(struct request *req);
 /* The process, if the caller may move it; nullptr: req has been answered. */
 struct tracked *method_target(struct request *req, int pid);
-/* Rows of Processes. */
-json_t *method_tracked(const struct node *n, struct tracked *t);
-json_t *method_guest(const struct node *n, const struct helper *h);
-const char *method_place_state(const struct tracked *t); /* home, away or frozen */
-json_t *method_usage(const struct node *n, const struct tracked *t); /* what it has used lately */
 /* balance/locality.c */
 void method_reads(struct request *req);
 void method_processors(struct request *req);
@@ -58,10 +47,6 @@ void method_writes_lost(struct request *req);
 void method_history(struct request *req);
 /* methods_day.c */
 void method_day(struct request *req);
-/* cluster/clients.c */
-void method_client_add(struct request *req);
-void method_clients(struct request *req);
-void method_client_remove(struct request *req);
 /* methods_exec.c */
 void method_place(struct request *req);
 void method_exec_open(struct request *req);

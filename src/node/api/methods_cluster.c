@@ -11,8 +11,7 @@
 #include "base/log.h"
 #include "node/host/drain.h"
 #include "node/host/exec.h"
-#include "node/move/helpers.h"
-#include "node/core/json.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "methods.h"
 #include "node/core/key_monitor.h"
@@ -20,9 +19,11 @@
 #include "node/cluster/peers.h"
 #include "node/balance/policy.h"
 #include "node/process/processes.h"
-#include "node/cluster/reach.h"
 #include "node/move/roster.h"
-#include "node/core/state.h"
+#include "node/cluster/state.h"
+#include "node/core/planner.h"
+#include "node/process/sample.h"
+#include "node/report/rows.h"
 
 #define LEAVE_NS (60 * NSEC_PER_SEC)
 #define NO_PLACE_NS (8 * NSEC_PER_SEC) /* a host asks the homes of its guests again in that time */
@@ -98,7 +99,7 @@ static void leave_end(struct node *n)
 
 	exec_end_client(n, 0); /* nobody could revoke their keys any more */
 	drain_set(n, DRAIN_ORDERED, false);
-	node_exit(n);
+	n->hooks->cluster_left(n);
 	if (key_monitor_forget(n, &e) < 0)
 		log_error("%s", e.text);
 	state_forget(n);
@@ -181,92 +182,12 @@ void method_leave(struct request *req)
 
 /* ---- Nodes ------------------------------------------------------------------------------------------------------ */
 
-static const char *node_state_word(const struct node *n, const struct policy_node_view *v, const struct peer *p)
-{
-	if (v->health == POLICY_SELF)
-		return n->keys ? n->leaving ? "leaving" : "up" : "single";
-	if (p && p->trouble == PEER_VERSION)
-		return "version";
-	if (p && p->trouble == PEER_KEY)
-		return "key";
-	if (p && p->trouble == PEER_UNREACHABLE && !peer_connected(p)) /* whatever others hear of it */
-		return "unreachable";
-	if (v->health == POLICY_DEAD)
-		return "dead";
-	if (!v->node->seq)
-		return "unknown";
-	return v->node->state & POLICY_LEAVING ? "leaving" : "up";
-}
-
-static json_t *node_json(struct node *n, const struct policy_node_view *v)
-{
-	const struct policy_node *e = v->node;
-	const struct peer *p = v->health == POLICY_SELF ? nullptr : peer_find(n, e->name);
-	const char *state = node_state_word(n, v, p);
-	bool self = v->health == POLICY_SELF;
-	json_t *o;
-
-	o = json_pack("{s:s, s:b, s:o, s:i, s:s, s:f, s:i, s:f, s:f, s:I, s:I, s:i, s:b, s:b, s:o, s:I}", "name",
-		      e->name, "self", self, "address", json_text(self ? n->address : e->address), "port",
-		      self ? n->port : e->port, "state", state, "cpus", policy_logical_milli(e) / 1000.0, "speed",
-		      (int)e->speed, "load", e->load_milli / 1000.0, "programs",
-		      (double)policy_programs(e->load_milli, e->cpus_milli, e->speed) / 1000, "memory",
-		      (json_int_t)e->mem_total, "free", (json_int_t)e->mem_free, "guests",
-		      (int)(self ? helpers_guests(n) : e->guests), "stay", !!(e->state & POLICY_STAY), "blocked",
-		      !!(e->state & POLICY_BLOCK), "version", json_text(self ? GODWIT_VERSION : e->version), "age_ms",
-		      (json_int_t)(self ? 0 : ((int64_t)clock_mono_ns() - v->said_ns) / (int64_t)NSEC_PER_MSEC));
-	if (o && (self || e->seq))
-		(void)json_object_set_new(o, "kind", json_string(machine_kind_name(policy_kind_of(e))));
-	if (o && !strcmp(state, "up"))
-		reach_json(n, p, o);
-	else if (o && p && p->trouble != PEER_FINE)
-		(void)json_object_set_new(o, "why",
-					  json_sprintf("%s%s", p->sentence,
-						       p->trouble == PEER_UNREACHABLE && v->health == POLICY_ALIVE
-							   ? "; other nodes do hear of it"
-							   : ""));
-	else if (o && !strcmp(state, "dead"))
-		(void)json_object_set_new(o, "why", json_text("the node has not been heard of"));
-	return o;
-}
-
-/* A node that refused us, or that we know by name only, has no entry in the policy. */
-static json_t *peer_json(const struct peer *p)
-{
-	const char *state = p->trouble == PEER_FINE ? "unknown" : peer_trouble_word(p->trouble);
-	json_t *o = json_pack("{s:s, s:b, s:o, s:i, s:s, s:f, s:i, s:f, s:f, s:I, s:I, s:i, s:b, s:b, s:o, s:I}",
-			      "name", p->name, "self", 0, "address", json_text(p->address), "port", p->port, "state",
-			      state, "cpus", 0.0, "speed", 0, "load", 0.0, "programs", 0.0, "memory", (json_int_t)0,
-			      "free", (json_int_t)0, "guests", 0, "stay", 0, "blocked", 0, "version",
-			      json_text(p->version), "age_ms", (json_int_t)-1);
-
-	if (o && p->trouble != PEER_FINE)
-		(void)json_object_set_new(o, "why", json_text(p->sentence));
-	return o;
-}
-
-json_t *nodes_json(struct node *n)
-{
-	struct policy_node_view v;
-	const struct peer *p;
-	json_t *list = json_array();
-	unsigned cursor = 0;
-
-	while (policy_node_next(n->policy, &cursor, &v))
-		if (!v.left)
-			(void)json_array_append_new(list, node_json(n, &v));
-	for (p = n->peers; p; p = p->next)
-		if (!p->left && !policy_node_find(n->policy, p->name, &v))
-			(void)json_array_append_new(list, peer_json(p));
-	return list;
-}
-
 void method_nodes(struct request *req)
 {
 	struct node *n = req->data;
 
 	req_reply(req, json_pack("{s:s, s:s, s:o}", "self", n->name, "cluster",
-				 n->keys ? keys_fingerprint(n->keys) : "", "nodes", nodes_json(n)));
+				 n->keys ? keys_fingerprint(n->keys) : "", "nodes", rows_of_nodes(n)));
 }
 
 void method_status(struct request *req)
@@ -283,9 +204,9 @@ void method_status(struct request *req)
 		      "name", n->name, "cluster", n->keys ? keys_fingerprint(n->keys) : "", "version", GODWIT_VERSION,
 		      "pid", (int)getpid(), "uptime_s", (json_int_t)((clock_mono_ns() - n->started_ns) / NSEC_PER_SEC),
 		      "run", n->cfg.run_dir, "state", n->cfg.state_dir, "address", n->address, "port", n->port,
-		      "launcher", launcher_there(n), "cpus", n->sampler.cpus_milli / 1000.0, "load",
-		      self->load_milli / 1000.0, "memory", (json_int_t)n->sampler.mem_total, "free",
-		      (json_int_t)n->sampler.mem_free, "guests", (int)helpers_guests(n), "away", (int)away, "moves",
+		      "launcher", launcher_there(n), "cpus", n->sampler->cpus_milli / 1000.0, "load",
+		      self->load_milli / 1000.0, "memory", (json_int_t)n->sampler->mem_total, "free",
+		      (json_int_t)n->sampler->mem_free, "guests", (int)helpers_guests(n), "away", (int)away, "moves",
 		      (json_int_t)n->n_moves, "failed_moves", (json_int_t)n->n_failed_moves, "clients",
 		      (int)control_clients(n->control), "gatekeeper", n->settings.node_gatekeeper));
 }

@@ -21,9 +21,9 @@
 #include "node/core/node.h"
 #include "node/cluster/peer_calls.h"
 #include "node/cluster/peers.h"
-#include "node/balance/policy.h"
 #include "node/core/random.h"
 #include "node/cluster/reach.h"
+#include "node/core/planner.h"
 #include "node/core/users.h"
 
 #define ASK_NS (8 * NSEC_PER_SEC)

@@ -13,12 +13,12 @@
 #include "node/cluster/conns.h"
 #include "node/cluster/join.h"
 #include "node/core/json.h"
-#include "node/core/lookup.h"
+#include "node/cluster/lookup.h"
 #include "node/cluster/members.h"
 #include "methods.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
-#include "node/core/state.h"
+#include "node/cluster/state.h"
 #include "node/cluster/renewal.h"
 #include "node/core/key_monitor.h"
 #include "link/token_text.h"
@@ -98,7 +98,7 @@ void method_init(struct request *req)
 	if (keys_check_library(&e) < 0 ||
 	    key_monitor_ask(n, NODE_FRAME(n, keys_init, &(struct wire_keys_init){wire_str(n->name)}), -1, nullptr, &e) <
 		0 ||
-	    node_enter_new(n, &e) < 0) {
+	    n->hooks->cluster_joined(n, &e) < 0) {
 		req_refuse_err(req, &e);
 		return;
 	}

@@ -10,22 +10,27 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/file.h"
-#include "node/host/admission.h"
 #include "node/balance/start_queue.h"
 #include "node/core/config.h"
 #include "node/host/evict.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
-#include "node/process/looks.h"
+#include "node/report/dry_runs.h"
 #include "methods.h"
 #include "node/core/users.h"
 #include "node/move/moves.h"
 #include "node/core/node.h"
-#include "node/balance/policy.h"
 #include "node/process/processes.h"
 #include "node/cluster/reach.h"
+#include "node/core/planner.h"
+#include "node/core/why.h"
+#include "node/move/safety.h"
+#include "node/move/spilling.h"
+#include "node/process/sample.h"
 #include "node/report/explain.h"
+#include "node/report/rows.h"
+#include "node/report/traces.h"
 
 #define WHY_MAX 64 /* reasons of the policy that are shown */
 #define TELL_NS (3 * NSEC_PER_SEC) /* a client that wants to know hears so often what a long move waits for */
@@ -116,7 +121,7 @@ static void migrate_done(struct node *n, void *arg, const struct move_result *r)
 static int migrate_target(struct node *n, const struct tracked *t, const char *to, char ret[static NODE_NAME_MAX + 1],
 			  struct err *e)
 {
-	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	const struct sample_proc *p = sampler_find(n->sampler, t->pid);
 	uint64_t bytes = t->host[0] && t->shepherd ? t->shepherd->rss : p ? p->rss : 0;
 
 	if (!strcmp(to, "home"))
@@ -148,7 +153,7 @@ void method_migrate(struct request *req)
 	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0 ||
 	    req_string(req, "to", true, NODE_NAME_MAX, &where) < 0 || req_bool(req, "dry_run", false, &dry_run) < 0)
 		return;
-	if (look_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_migrate))
+	if (dry_run_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_migrate))
 		return;
 	if (!dry_run && evict(req, pid, where))
 		return;
@@ -247,7 +252,7 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	if (t->treat == TREAT_ALONE || t->treat == TREAT_IO)
 		(void)json_array_append_new(
 		    reasons, json_refusal(t->treat == TREAT_IO ? REASON_IO_BOUND : REASON_PINNED, nullptr));
-	if (!t->host[0] && admission_keeps(n, t->comm))
+	if (!t->host[0] && program_must_stay(n, t->comm))
 		(void)json_array_append_new(reasons, json_refusal(REASON_PROGRAM, nullptr));
 	if (!t->family)
 		(void)json_array_append_new(reasons, json_refusal(automatic_reason(n, t), nullptr));
@@ -260,12 +265,11 @@ static void why_answer(struct node *n, struct request *req, struct tracked *t, j
 	else if (!t->host[0]) /* else its host decides */
 		why_policy(n, &id, reasons);
 	tracked_comm(t, comm);
-	reply = json_pack("{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid, "comm",
-			  json_text(comm), "home", n->name, "node", tracked_place(n, t), "state",
-			  t->move ? "moving" : method_place_state(t), "movable", movable, "reasons", reasons,
-			  "last_home_reason", reason_word(t->last_home_reason), "last_home_call",
-			  *call ? call : nullptr, "calls", call_counts_json(t), "usage", method_usage(n, t), "channels",
-			  channels);
+	reply = json_pack(
+	    "{s:i, s:o, s:s, s:s, s:s, s:b, s:o, s:s, s:s*, s:o, s:o, s:O*}", "pid", t->pid, "comm", json_text(comm),
+	    "home", n->name, "node", tracked_place(n, t), "state", t->move ? "moving" : row_place_state(t), "movable",
+	    movable, "reasons", reasons, "last_home_reason", reason_word(t->last_home_reason), "last_home_call",
+	    *call ? call : nullptr, "calls", call_counts_json(t), "usage", row_usage(n, t), "channels", channels);
 	safety_json(t, reply);
 	spilling_json(t, reply);
 	req_reply(req, reply);
@@ -345,7 +349,7 @@ void method_why(struct request *req)
 
 	if (req_int(req, "pid", true, 1, INT32_MAX, &pid) < 0 || why_guest(req, pid))
 		return;
-	if (look_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_why))
+	if (dry_run_is_under_way(tracked_find(n, (pid_t)pid)) && request_put_off(req, method_why))
 		return;
 	t = tracked_get(n, (pid_t)pid, &e);
 	if (!t) {

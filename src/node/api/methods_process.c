@@ -8,142 +8,18 @@
 #include <string.h>
 #include <stdlib.h>
 #include "base/file.h"
-#include "node/host/admission.h"
 #include "node/core/config.h"
-#include "node/move/helpers.h"
-#include "node/core/json.h"
 #include "node/report/lifecycle.h"
 #include "methods.h"
 #include "node/move/moves.h"
 #include "node/core/node.h"
-#include "node/cluster/peers.h"
-#include "node/balance/policy.h"
 #include "node/balance/start_queue.h"
+#include "node/core/planner.h"
 #include "node/process/processes.h"
-#include "node/cluster/reach.h"
-#include "node/report/explain.h"
-#include "node/process/usage.h"
 #include "node/core/users.h"
-
-#define COMMAND_MAX 256
-#define RATES_NS (5 * NSEC_PER_SEC) /* a shepherd reports within four seconds, unless nothing changes */
-
-/* argv with spaces between, or [comm] for one that has none. */
-static json_t *command_of(pid_t pid, const char *comm)
-{
-	char text[COMMAND_MAX];
-	ssize_t n, i;
-
-	n = file_read_small(proc_path(pid, "cmdline"), text, sizeof(text));
-	if (n <= 0) {
-		(void)snprintf(text, sizeof(text), "[%s]", comm);
-		return json_text(text);
-	}
-	for (i = 0; i < n; i++)
-		if (!text[i])
-			text[i] = ' ';
-	while (n > 0 && text[n - 1] == ' ')
-		text[--n] = '\0';
-	return json_text(text);
-}
-
-/* The one thing to say about a process: why it does not move, or why it came home; or that it cannot be reached. */
-static unsigned reason_of(const struct node *n, const struct tracked *t)
-{
-	char text[ERR_TEXT_MAX];
-	unsigned waits = start_queue_why(t, text, sizeof(text));
-
-	if (reach_host(n, t, text, sizeof(text)) != HOST_ANSWERS)
-		return REASON_NODE_UNREACHABLE;
-	if (waits)
-		return waits;
-	if (tracked_on_disk(t))
-		return REASON_ON_DISK;
-	if (t->treat == TREAT_ALONE)
-		return REASON_PINNED;
-	if (t->treat == TREAT_IO)
-		return REASON_IO_BOUND;
-	if (tracked_confined(t))
-		return tracked_confined(t);
-	if (t->host[0])
-		return spilling_is_on(t) ? REASON_SPILLS : REASON_NONE;
-	if (admission_keeps(n, t->comm))
-		return REASON_PROGRAM;
-	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : automatic_reason(n, t);
-}
-
-json_t *method_usage(const struct node *n, const struct tracked *t)
-{
-	const struct usage *u = &t->usage;
-
-	/* All its I/O is made at home. */
-	return json_pack("{s:f, s:f, s:[{s:s, s:f, s:f}]}", "cpu", usage_rate(u, u->cpu_us) / 1e6, "calls_per_s",
-			 usage_rate(u, u->calls), "io", "node", n->name, "sent_per_s", usage_rate(u, u->sent),
-			 "received_per_s", usage_rate(u, u->received));
-}
-
-const char *method_place_state(const struct tracked *t)
-{
-	return tracked_on_disk(t) ? "frozen" : t->host[0] ? "away" : "home";
-}
-
-/* Of a process that is away, /proc shows how its deputy is held. */
-static const char *state_of(const struct tracked *t, const struct sample_proc *p)
-{
-	bool away = t->host[0];
-
-	if (t->move && !move_is_dry_run(t))
-		return "moving";
-	if (away ? t->shepherd && t->shepherd->stopped : p && p->state == 'T')
-		return "stopped";
-	return method_place_state(t);
-}
-
-json_t *method_tracked(const struct node *n, struct tracked *t)
-{
-	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
-	const struct helper *h = t->shepherd;
-	unsigned reason = reason_of(n, t);
-	bool away = t->host[0], works = tracked_has_host(t) && h && clock_mono_ns() < h->figures_ns + RATES_NS;
-	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
-	json_t *row;
-
-	if (reach_host(n, t, why, sizeof(why)) == HOST_ANSWERS && !start_queue_why(t, why, sizeof(why)))
-		(void)snprintf(why, sizeof(why), "%s", reason ? reason_sentence(reason) : "");
-	tracked_comm(t, comm);
-	row = json_pack(
-	    "{s:i, s:I, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:o, s:o, s:o, s:o}", "pid",
-	    t->pid, "uid", (json_int_t)t->ruid, "user", json_text(user_to_show(t->ruid).name), "home", n->name, "node",
-	    tracked_place(n, t), "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE,
-	    "treat", treat_word(t->treat), "cpu",
-	    (works        ? h->cpu_milli
-	     : p && !away ? p->cpu_milli
-			  : 0) /
-		1000.0,
-	    "cpu_us", (json_int_t)(p ? p->cpu_us : 0) + (json_int_t)t->away_cpu_us, "memory",
-	    (json_int_t)(away && h ? h->rss
-			 : p       ? p->rss
-				   : 0),
-	    "moves", (int)t->moves, "calls_per_s", (double)(works ? h->calls_per_s : 0), "reason", reason_word(reason),
-	    "why", json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm), "usage",
-	    method_usage(n, t));
-	explain_tracked(n, t, row);
-	return row;
-}
-
-json_t *method_guest(const struct node *n, const struct helper *h)
-{
-	json_t *row = json_pack(
-	    "{s:I, s:i, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:s, s:o, s:o, s:n}", "pid",
-	    (json_int_t)h->pid, "uid", -1, "user", json_text(h->user), "home", h->home, "node", n->name, "state",
-	    h->stopped ? "stopped" : "guest", "family", 0, "pinned", h->treat == TREAT_ALONE, "treat",
-	    treat_word(h->treat), "cpu", h->cpu_milli / 1000.0, "cpu_us", (json_int_t)h->cpu_us, "memory",
-	    (json_int_t)h->rss, "moves", 1, "calls_per_s", (double)h->calls_per_s, "reason", "-", "why", "", "comm",
-	    json_text(h->comm), "command", json_text(h->comm), "usage");
-
-	explain_guest(n, h, row);
-	return row;
-}
+#include "node/process/sample.h"
+#include "node/report/accounts.h"
+#include "node/report/rows.h"
 
 void method_where(struct request *req)
 {
@@ -165,7 +41,7 @@ void method_where(struct request *req)
 	req_reply(req, json_pack("{s:I, s:s, s:s, s:s}", "pid", (json_int_t)pid, "home", n->name, "node",
 				 t ? tracked_place(n, t) : n->name, "state",
 				 t && t->move && !move_is_dry_run(t) ? "moving"
-				 : t                                 ? method_place_state(t)
+				 : t                                 ? row_place_state(t)
 								     : "home"));
 }
 
@@ -183,7 +59,7 @@ struct tracked *method_target(struct request *req, pid_t pid)
 	/* Rights as they are now, not as they were when the process became known: it may have changed its user. */
 	if (proc_read_uids(pid, uids, gids) < 0) {
 		req_refuse(req, REASON_NO_SUCH_PROCESS, "there is no process %d on this node%s", pid,
-			   sampler_hides(&n->sampler));
+			   sampler_hides(n->sampler));
 		return nullptr;
 	}
 	if (!req_may_kill(req, uids[0], uids[2])) {

@@ -9,8 +9,10 @@
 #include "base/file.h"
 #include "methods.h"
 #include "node/core/node.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/process/processes.h"
+#include "node/process/sample.h"
+#include "node/report/rows.h"
 
 #define ROWS_IN_A_PART 64
 
@@ -48,19 +50,19 @@ static bool is_other(const struct sample_proc *p)
 static json_t *row_of(struct node *n, pid_t pid, bool all)
 {
 	struct tracked *known = tracked_find(n, pid), t;
-	struct sample_proc *p = all ? sampler_find(&n->sampler, pid) : nullptr;
+	struct sample_proc *p = all ? sampler_find(n->sampler, pid) : nullptr;
 	uid_t uids[4];
 	gid_t gids[4];
 
 	if (known)
-		return tracked_ended_unseen(known) ? nullptr : method_tracked(n, known);
+		return tracked_ended_unseen(known) ? nullptr : row_of_process(n, known);
 	if (p && p->uid == (uid_t)-1 && proc_read_uids(pid, uids, gids) == 0)
 		p->uid = uids[0];
 	if (!p || p->uid == (uid_t)-1 || !is_other(p))
 		return nullptr;
 	t = (struct tracked){.pid = pid, .ruid = p->uid};
 	(void)snprintf(t.comm, sizeof(t.comm), "%s", p->comm);
-	return method_tracked(n, &t);
+	return row_of_process(n, &t);
 }
 
 static void write_guests(struct request *req, struct listing *l)
@@ -69,7 +71,7 @@ static void write_guests(struct request *req, struct listing *l)
 
 	for (const struct helper *h = n->helpers; h; h = h->next)
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns)
-			write_row(req, l, method_guest(n, h));
+			write_row(req, l, row_of_guest(n, h));
 }
 
 static void write_part(struct request *req, void *arg)
@@ -106,14 +108,15 @@ static void count_tracked(struct node *n, struct tracked *t, void *arg)
 /* Tracked processes, 0 for the guests, then the others. */
 static int note_pids(struct node *n, struct listing *l)
 {
-	size_t most = 1 + (l->all ? n->sampler.n_procs : 0);
+	size_t most = 1 + (l->all ? n->sampler->n_procs : 0);
 
 	tracked_each(n, count_tracked, &most);
 	if (!buf_reserve(&l->pids, most * sizeof(pid_t)))
 		return -1;
 	tracked_each(n, note_tracked, &l->pids);
 	(void)!buf_append(&l->pids, &(pid_t){0}, sizeof(pid_t));
-	for (const struct sample_proc *p = n->sampler.procs; l->all && p < n->sampler.procs + n->sampler.n_procs; p++)
+	for (const struct sample_proc *p = n->sampler->procs; l->all && p < n->sampler->procs + n->sampler->n_procs;
+	     p++)
 		if (!tracked_find(n, p->pid))
 			(void)!buf_append(&l->pids, &p->pid, sizeof(p->pid));
 	return 0;

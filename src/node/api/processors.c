@@ -16,6 +16,7 @@
 #include "node/core/node.h"
 #include "node/cluster/questions.h"
 #include "node/core/users.h"
+#include "node/report/rows.h"
 #include "machine.h"
 
 #define WAIT_NS NSEC_PER_SEC
@@ -172,7 +173,7 @@ void method_processors(struct request *req)
 
 	if (user_puts_off(req, method_processors))
 		return;
-	nodes = nodes_json(n);
+	nodes = rows_of_nodes(n);
 	params = introduce(n, req->uid);
 	c = calloc(1, sizeof(*c) + json_array_size(nodes) * sizeof(*c->asked));
 	if (!c) {

@@ -10,13 +10,12 @@
 #include <sys/param.h>
 #include "base/log.h"
 #include "node/core/node.h"
-#include "node/move/helpers.h"
+#include "node/core/planner.h"
+#include "node/process/helpers.h"
 #include "node/move/moves.h"
 #include "node/move/pause.h"
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
-#include "node/report/lifecycle.h"
-#include "policy.h"
 
 static const enum move_cause cause_of[] = {
     [POLICY_BALANCE] = MOVE_BALANCE,   [POLICY_GO_HOME] = MOVE_BALANCE, [POLICY_MEMORY] = MOVE_MUST,
@@ -124,7 +123,7 @@ void orders_move(struct node *n, const struct policy_action *a)
 		if (move_start(n, t, to, false, cause_of[a->move.motive], on_moved, o, &r.err))
 			return;
 		if (a->move.motive == POLICY_NAMED || a->move.motive == POLICY_LAUNCH)
-			lifecycle_refused(t, to, &r.err);
+			t->node->hooks->move_refused(t, to, &r.err);
 		r.target_fault = reason_kind(r.err.reason) == REASON_KIND_node && to[0];
 	}
 	free(o);
@@ -142,7 +141,7 @@ void orders_pause(struct node *n, const struct policy_action *a)
 	if (t->pid != t->family)
 		return;
 	families_save_soon(n);
-	lifecycle_paused(t);
+	t->node->hooks->pause_changed(t);
 	log_info("job %d (%s) %s", t->pid, t->comm, t->is_paused ? "is paused until there is room for it" : "goes on");
 	if (t->is_paused)
 		tty_notice_line(t, "%s (process %d) has no room on %s, and is paused until there is some.", t->comm,

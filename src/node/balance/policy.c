@@ -14,55 +14,28 @@
 #include "node/host/admission.h"
 #include "node/core/config.h"
 #include "node/host/guest_memory.h"
-#include "node/move/helpers.h"
-#include "node/cluster/members.h"
-#include "node/api/methods.h"
-#include "node/move/move_requests.h"
+#include "node/process/helpers.h"
+#include "node/host/move_requests.h"
 #include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "policy.h"
 #include "node/process/processes.h"
-#include "node/core/random.h"
 #include "node/cluster/reach.h"
-#include "record.h"
+#include "node/core/record.h"
 #include "node/move/safety.h"
 #include "orders.h"
 #include "programs.h"
 #include "reservations.h"
 #include "rounds.h"
 #include "start_queue.h"
-#include "node/core/state.h"
+#include "node/cluster/state.h"
+#include "node/core/planner.h"
+#include "node/process/sample.h"
 
 #define POLICY_NODES 1024 /* known at a time; the policy takes its memory at the start */
 #define POLICY_PROCESSES 32768
 #define ON_TRIAL_NS (2 * NSEC_PER_SEC) /* so long, the figures of a new guest do not wait for the next sample */
-
-static void text_copy(char *dst, size_t cap, const char *src)
-{
-	(void)snprintf(dst, cap, "%s", src);
-}
-
-static uint32_t own_speed(const struct node *n)
-{
-	return n->settings.node_speed ? n->settings.node_speed : n->speed ? n->speed : POLICY_SPEED_STANDARD;
-}
-
-static void config_fill(const struct node *n, struct policy_config *c)
-{
-	*c = (struct policy_config){.port = n->port,
-				    .incarnation = n->incarnation,
-				    .seed = random_id(),
-				    .cpus_milli = n->sampler.capacity_milli ? n->sampler.capacity_milli : 1000,
-				    .logical_milli = n->sampler.cpus_milli,
-				    .speed = own_speed(n),
-				    .mem_total = n->sampler.mem_total,
-				    .mem_free = n->sampler.mem_free};
-	c->params = n->settings.policy;
-	text_copy(c->name, sizeof(c->name), n->name);
-	text_copy(c->address, sizeof(c->address), n->address);
-	text_copy(c->version, sizeof(c->version), GODWIT_VERSION);
-}
 
 static void run_actions(void *arg);
 
@@ -77,7 +50,7 @@ int policy_open(struct node *n, struct err *e)
 	policy_free(take_ptr(n->policy));
 	buf_clear(&n->actions);
 	loop_after_each(n->loop, run_actions, n);
-	config_fill(n, &c);
+	measure_config(n, &c);
 	r = policy_new(&limits, &c, now, &n->policy);
 	if (r < 0)
 		return err_set(e, r, "the policy could not be set up");
@@ -89,153 +62,7 @@ int policy_open(struct node *n, struct err *e)
 	return 0;
 }
 
-void policy_reconfigure(struct node *n)
-{
-	struct policy_event ev = {.type = POLICY_EV_CONFIG, .now_ns = clock_mono_ns()};
-
-	config_fill(n, &ev.config);
-	(void)policy_event(n, &ev, nullptr);
-}
-
-enum machine_kind policy_kind_of(const struct policy_node *node)
-{
-	return node->state & POLICY_FOREIGN ? WIRE_STATE_KIND(node->state) : MACHINE_KIND;
-}
-
-void policy_to_wire(const struct policy_node *from, struct wire_node_entry *to)
-{
-	*to = (struct wire_node_entry){.port = from->port,
-				       .incarnation = from->incarnation,
-				       .seq = from->seq,
-				       .age_us = from->age_us,
-				       .state = (from->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN)) |
-						policy_kind_of(from) << WIRE_STATE_KIND_SHIFT,
-				       .cpus_milli = from->cpus_milli,
-				       .logical_milli = from->logical_milli,
-				       .speed = from->speed,
-				       .load_milli = from->load_milli,
-				       .export_milli = from->export_milli,
-				       .mem_total = from->mem_total,
-				       .mem_free = from->mem_free,
-				       .guests = from->guests,
-				       .name = wire_str(from->name),
-				       .address = wire_str(from->address),
-				       .version = wire_str(from->version)};
-}
-
-void policy_entry(struct node *n, const struct wire_node_entry *e, const char *from)
-{
-	struct policy_event ev = {.type = POLICY_EV_ENTRY, .now_ns = clock_mono_ns()};
-	struct policy_node_view v;
-	const struct peer *p;
-
-	ev.entry = (struct policy_node){.port = e->port,
-					.incarnation = e->incarnation,
-					.seq = e->seq,
-					.age_us = e->age_us,
-					.state = e->state & ~(uint32_t)(POLICY_CUT | POLICY_FOREIGN),
-					.cpus_milli = e->cpus_milli,
-					.logical_milli = e->logical_milli,
-					.speed = e->speed,
-					.load_milli = e->load_milli,
-					.export_milli = e->export_milli,
-					.mem_total = e->mem_total,
-					.mem_free = e->mem_free,
-					.guests = e->guests};
-	wire_str_copy(ev.entry.name, sizeof(ev.entry.name), e->name);
-	wire_str_copy(ev.entry.address, sizeof(ev.entry.address), e->address);
-	wire_str_copy(ev.entry.version, sizeof(ev.entry.version), e->version);
-	ev.direct = from && !strcmp(ev.entry.name, from);
-	p = peer_find(n, ev.entry.name);
-	if (p && reach_none(p))
-		ev.entry.state |= POLICY_CUT;
-	if (WIRE_STATE_KIND(e->state) != MACHINE_KIND)
-		ev.entry.state |= POLICY_FOREIGN;
-	if (config_name_ok(ev.entry.name) && !members_removed(n, ev.entry.name))
-		(void)policy_event(n, &ev, nullptr);
-	/* Its connection may lead to where it was. */
-	if (peer_find(n, ev.entry.name) && policy_node_find(n->policy, ev.entry.name, &v))
-		(void)peer_get(n, ev.entry.name, v.node->address, v.node->port);
-}
-
-void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret)
-{
-	*ret = (struct policy_id){.pid = t->pid, .start_time = t->start_time};
-}
-
-void policy_process_gone(struct tracked *t)
-{
-	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
-
-	policy_process_id(t->node, t, &ev.id);
-	(void)policy_event(t->node, &ev, nullptr);
-}
-
-int policy_register(struct tracked *t, enum policy_wait wait)
-{
-	struct policy_event ev = {.type = POLICY_EV_JOB, .now_ns = clock_mono_ns(), .job = t->request};
-
-	ev.job.pid = t->pid;
-	ev.job.start_time = t->start_time;
-	ev.job.uid = t->ruid;
-	ev.job.wait = wait;
-	return policy_event(t->node, &ev, nullptr);
-}
-
-unsigned policy_reason_number(unsigned why)
-{
-	const struct policy_why_info *info = policy_why_info(why);
-	unsigned i;
-
-	for (i = 0; info && i < 256; i++) /* the table is short and the question rare */
-		if (reason_exists(i) && !strcmp(reason_name(i), info->reason))
-			return i;
-	return REASON_NONE;
-}
-
 /* ---- actions --------------------------------------------------------------------------------------------- */
-
-static void do_gossip(struct node *n, const struct policy_action *a, const struct policy_actions *all)
-{
-	struct peer *p = peer_get(n, a->node.name, a->node.address, a->node.port);
-	struct wire_peer_gossip m = {.reply = a->node.ask > 0};
-	unsigned k = m.reply ? 1 : all->n_window, i;
-	struct wire_node_entry *entries;
-
-	if (!p || !n->keys)
-		return;
-	entries = calloc(k + 1, sizeof(*entries));
-	if (!entries)
-		return;
-	for (i = 0; i < k; i++)
-		policy_to_wire(all->window[i], &entries[i]);
-	if (m.reply)
-		policy_to_wire(all->asked[a->node.ask - 1], &entries[k++]);
-	m.entries = (struct wire_list){.items = entries, .count = k};
-	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &m),
-			 nullptr); /* a node that cannot be reached becomes known by its connection's failure */
-	free(entries);
-}
-
-bool policy_means_misfit(unsigned reason)
-{
-	return reason == REASON_NODE_NO_KERNEL || reason == REASON_NODE_VERSION || reason == REASON_NODE_CPU;
-}
-
-/* A target that cannot prepare any guest gives the same reasons, perhaps only for a moment. */
-void policy_move_done(struct node *n, const struct policy_move *m)
-{
-	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
-	bool barred = m->reason == REASON_NODE_BLOCKED;
-
-	(void)policy_event(n, &ev, nullptr);
-	if (m->ok || m->target_fault || !(barred || policy_means_misfit(m->reason)))
-		return;
-	ev = (struct policy_event){
-	    .type = barred ? POLICY_EV_BARRED : POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
-	text_copy(ev.misfit.name, sizeof(ev.misfit.name), m->to);
-	(void)policy_event(n, &ev, nullptr);
-}
 
 static void do_move(struct node *n, const struct policy_action *a)
 {
@@ -250,7 +77,7 @@ static void do_move(struct node *n, const struct policy_action *a)
 	}
 	h = helper_find_agent(n, a->move.id.home, a->move.id.pid);
 	if (!h) {
-		text_copy(failed.to, sizeof(failed.to), a->move.to);
+		(void)snprintf(failed.to, sizeof(failed.to), "%s", a->move.to);
 		policy_move_done(n, &failed);
 		return;
 	}
@@ -313,7 +140,7 @@ static void do_action(struct node *n, const struct policy_action *a)
 		break;
 	case POLICY_DO_EXPELLED:
 		n->expelling = false;
-		leave_check(n);
+		n->hooks->guests_expelled(n);
 		break;
 	default:
 		break;
@@ -334,66 +161,13 @@ static void run_actions(void *arg)
 	rounds_schedule(n);
 }
 
-/* What cannot wait: the answer to whoever asks, and gossip, as the window is the policy's until its next step. */
-static bool take_at_once(struct node *n, const struct policy_action *a, const struct policy_actions *all,
-			 struct policy_verdict *ret)
-{
-	switch (a->type) {
-	case POLICY_DO_GOSSIP:
-		do_gossip(n, a, all);
-		return true;
-	case POLICY_DO_ADMIT:
-		if (ret) {
-			ret->accept = a->admit.accept;
-			ret->why = a->admit.why;
-			ret->value = a->admit.value;
-			ret->threshold = a->admit.threshold;
-		}
-		return true;
-	case POLICY_DO_PLACE:
-		if (ret) {
-			text_copy(ret->to, sizeof(ret->to), a->place.to);
-			ret->offer_milli = a->place.offer_milli;
-		}
-		return true;
-	default:
-		return false;
-	}
-}
-
-int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict *ret)
-{
-	struct policy_actions all;
-	unsigned i;
-	int r;
-
-	if (!n->policy)
-		return -ENOENT;
-	if (!buf_reserve(&n->actions, sizeof(all.a))) /* none of them may be lost */
-		return -ENOMEM;
-	r = policy_step(n->policy, ev, &all);
-	record_step(n, ev, r, &all);
-	for (i = 0; r == 0 && i < all.n; i++)
-		if (!take_at_once(n, &all.a[i], &all, ret))
-			(void)!buf_append(&n->actions, &all.a[i], sizeof(all.a[i]));
-	return r;
-}
-
 /* ---- once a second ------------------------------------------------------------------------------------------- */
-
-uint32_t policy_treat_flag(unsigned treat)
-{
-	return treat == TREAT_CPU     ? POLICY_PROC_CPU
-	       : treat == TREAT_IO    ? POLICY_PROC_IO
-	       : treat == TREAT_ALONE ? POLICY_PROC_PINNED
-				      : 0;
-}
 
 static void guest_event(struct node *n, struct helper *h)
 {
 	struct policy_event ev = {.type = POLICY_EV_PROCESS, .now_ns = clock_mono_ns()};
 
-	text_copy(ev.process.id.home, sizeof(ev.process.id.home), h->home);
+	(void)snprintf(ev.process.id.home, sizeof(ev.process.id.home), "%s", h->home);
 	ev.process.id.pid = h->pid;
 	ev.process.flags = POLICY_PROC_FAMILY | policy_treat_flag(h->treat) | (h->chosen ? POLICY_PROC_CHOSEN : 0) |
 			   (h->evicting || guest_memory_relieves(h) ? POLICY_PROC_BUSY : 0);
@@ -419,8 +193,8 @@ static uint32_t guest_demands(struct node *n)
 		h->demand_milli = h->left_ns ? 0 : h->spin_milli;
 		spinning += h->demand_milli;
 	}
-	for (i = 0; i < n->sampler.n_procs; i++) {
-		p = &n->sampler.procs[i];
+	for (i = 0; i < n->sampler->n_procs; i++) {
+		p = &n->sampler->procs[i];
 		h = p->load_milli && !p->godwit && !p->kernel ? helper_find_guest(n, p->pid, p->ppid) : nullptr;
 		if (h)
 			h->demand_milli += p->load_milli;
@@ -482,7 +256,7 @@ static void trip_events(struct node *n)
 		struct policy_event ev = {.type = POLICY_EV_TRIP, .now_ns = clock_mono_ns()};
 
 		ev.trip.us = (uint32_t)MIN(peer_trip_ns(p) / NSEC_PER_USEC, UINT32_MAX);
-		text_copy(ev.trip.name, sizeof(ev.trip.name), p->name);
+		(void)snprintf(ev.trip.name, sizeof(ev.trip.name), "%s", p->name);
 		if (ev.trip.us && own_us + ev.trip.us != policy_call_us(n->policy, p->name))
 			(void)policy_event(n, &ev, nullptr);
 	}
@@ -496,7 +270,7 @@ static uint64_t still_held(uint64_t bytes, uint64_t left_ns)
 
 static void add_deputy(struct node *n, struct tracked *t, void *sum)
 {
-	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(&n->sampler, t->pid) : nullptr;
+	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(n->sampler, t->pid) : nullptr;
 
 	/* It keeps pages of mapped files, too, which nobody waits for. */
 	if (p && still_held(p->rss, t->arrived_ns))
@@ -519,15 +293,15 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	struct policy_event ev = {.type = POLICY_EV_SAMPLE, .now_ns = clock_mono_ns()};
 	struct helper *h;
 
-	ev.sample.runnable_milli = n->sampler.load_milli + guest_demands(n);
+	ev.sample.runnable_milli = n->sampler->load_milli + guest_demands(n);
 	move_requests_expire(n);
 	held_event(n);
 	trip_events(n);
 
 	ev.sample.dt_ns = dt_ns;
-	ev.sample.mem_free = guest_memory_left(n);
-	ev.sample.stalled_milli = n->sampler.stalled_milli;
-	ev.sample.faults = n->sampler.faults;
+	ev.sample.mem_free = helpers_free_memory(n, UINT64_MAX);
+	ev.sample.stalled_milli = n->sampler->stalled_milli;
+	ev.sample.faults = n->sampler->faults;
 	(void)policy_event(n, &ev, nullptr);
 	measure_second(n);
 	for (h = n->helpers; h; h = h->next) {

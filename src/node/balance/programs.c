@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
-#include "policy.h"
+#include "node/core/planner.h"
 
 constexpr int VERSION = 1;
 constexpr uint64_t SAVE_EVERY_NS = 30 * NSEC_PER_SEC;

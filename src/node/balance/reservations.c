@@ -11,12 +11,12 @@
 #include "node/cluster/peers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
 #include "node/core/users.h"
 #include "node/host/admission.h"
 #include "node/host/bounds.h"
 #include "node/move/move.h"
 #include "node/process/processes.h"
-#include "policy.h"
 
 static void report_answer(struct node *n, const char *host, int64_t job, bool granted, bool barred)
 {

@@ -6,8 +6,8 @@
 #include "node/cluster/peers.h"
 #include "node/core/node.h"
 #include "node/process/processes.h"
-#include "policy.h"
 #include "start_queue.h"
+#include "node/core/planner.h"
 
 static bool has_missing_nodes(const struct node *n)
 {

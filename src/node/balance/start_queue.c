@@ -13,8 +13,9 @@
 #include "node/cluster/peers.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
 #include "node/process/processes.h"
-#include "policy.h"
+#include "node/process/sample.h"
 
 constexpr uint64_t ANSWER_NS = NSEC_PER_SEC; /* Then a caller hears why it waits, or is told to ask again. */
 constexpr uint64_t NOTICE_NS = 20 * NSEC_PER_SEC;
@@ -93,7 +94,7 @@ static json_t *reply_for(const struct tracked *t, bool again)
 
 static void mark_queued(const struct tracked *t, bool is_queued)
 {
-	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct sample_proc *p = sampler_find(t->node->sampler, t->pid);
 
 	if (p)
 		p->queued = is_queued;
@@ -204,7 +205,7 @@ void start_queue_second(struct node *n)
 	uint64_t now = clock_mono_ns();
 
 	for (struct turn *q = n->turns, *next; q; q = next) {
-		const struct sample_proc *p = sampler_find(&n->sampler, q->t->pid);
+		const struct sample_proc *p = sampler_find(n->sampler, q->t->pid);
 
 		next = q->next;
 		mark_queued(q->t, true);

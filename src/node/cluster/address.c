@@ -19,8 +19,8 @@
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "peers.h"
-#include "node/balance/policy.h"
-#include "node/core/state.h"
+#include "state.h"
+#include "node/process/measure.h"
 
 /* Nobody's addresses (RFC 5737, RFC 3849): what the default route leads to. */
 static const char *const anywhere[] = {"192.0.2.1", "2001:db8::1"};

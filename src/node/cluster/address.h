@@ -2,7 +2,7 @@
 /*
  * The address at which other nodes reach this one: which it is, and whether it still is.
  * Promise: a loopback address is taken only when there is no other, or when it was asked for; nothing is sent.
- * Must not: keep anything; the node's state does (core/state.c).
+ * Must not: keep anything; the node's state does (cluster/state.c).
  */
 #ifndef GODWIT_NODE_ADDRESS_H
 #define GODWIT_NODE_ADDRESS_H

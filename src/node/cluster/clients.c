@@ -20,9 +20,7 @@
 #include "base/log.h"
 #include "clients.h"
 #include "conns.h"
-#include "node/host/exec.h"
 #include "node/core/json.h"
-#include "node/api/methods.h"
 #include "node/core/random.h"
 #include "node/core/users.h"
 
@@ -290,7 +288,7 @@ int client_frame(struct conn *c, const struct wire_header *h, const uint8_t *bod
 		log_some(LOG_INFO_, "a client is refused: %s", why.text);
 		client_ready(n, ask, &why, 0, nullptr);
 	} else {
-		exec_open_client(n, k->id, k->user, k->uid, ask);
+		n->hooks->client_accepted(n, k->id, k->user, k->uid, ask);
 	}
 	return 0;
 }
@@ -404,7 +402,7 @@ void method_client_remove(struct request *req)
 		return;
 	}
 	k->revoked = k->revoked ? k->revoked : now_seconds();
-	exec_end_client(n, k->id);
+	n->hooks->client_removed(n, k->id);
 	forget_expired(n);
 	/* It counts at once; but it must be known whether it will after a restart. */
 	if (save_keys(n, &e) < 0)

@@ -18,13 +18,11 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
-#include "node/host/exec.h"
-#include "node/core/lookup.h"
+#include "lookup.h"
 #include "members.h"
-#include "node/host/offers.h"
 #include "peers.h"
-#include "node/balance/policy.h"
 #include "reach.h"
+#include "node/core/planner.h"
 
 #define HALF_OPEN_MAX 64
 
@@ -402,8 +400,7 @@ static int route_by_preamble(struct conn *c, struct err *e)
 		return client_accept(c, e);
 	fd = take_fd(&c->fd);
 	loop_remove(take_ptr(c->watch));
-	if (!exec_link(n, fd, c->id))
-		offers_link(n, fd, c->id);
+	n->hooks->link_connected(n, fd, c->id);
 	conn_free(c);
 	return 0;
 }

@@ -16,16 +16,17 @@
 #include "base/sock.h"
 #include "node/core/config.h"
 #include "conns.h"
+#include "gossip.h"
 #include "join.h"
 #include "node/core/json.h"
 #include "members.h"
 #include "peers.h"
-#include "node/balance/policy.h"
 #include "reach.h"
-#include "node/core/state.h"
+#include "state.h"
 #include "link/joining.h"
 #include "link/token_text.h"
 #include "node/core/key_monitor.h"
+#include "node/core/planner.h"
 
 /* What a node that has joined finds out of so many others, for so long at most. */
 #define LOOK_MAX 32
@@ -338,7 +339,7 @@ static int become_member(struct join *j, const struct wire_join_grant *m, struct
 	memcpy(n->given, j->wish.given, sizeof(n->given));
 	n->given_far = j->wish.far;
 	n->port = j->port;
-	return node_enter_new(n, e);
+	return n->hooks->cluster_joined(n, e);
 }
 
 static void joiner_tell(struct join *j)

@@ -11,15 +11,14 @@
 #include "base/log.h"
 #include "node/core/config.h"
 #include "conns.h"
-#include "node/host/exec.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
 #include "peers.h"
-#include "node/balance/policy.h"
 #include "node/process/processes.h"
 #include "node/core/random.h"
-#include "node/core/state.h"
+#include "state.h"
+#include "node/core/planner.h"
 
 #define MEMBERS_MAX 2048 /* as in PEER_MEMBERS */
 #define FILE_MAX (4U << 20)
@@ -316,7 +315,7 @@ static void cut_off_node(struct node *n, const char *name)
 		if (h->greeted && h->kind == HELPER_AGENT && !strcmp(h->home, name))
 			members_check_helper(h);
 	tracked_each(n, give_up, nullptr);
-	exec_end_node(n, name);
+	n->hooks->member_removed(n, name);
 	state_save_peers(n);
 }
 

@@ -18,21 +18,14 @@
 #include <unistd.h>
 #include "absent.h"
 #include "address.h"
+#include "gossip.h"
 #include "base/log.h"
-#include "node/host/exec.h"
-#include "node/core/lookup.h"
+#include "lookup.h"
 #include "members.h"
-#include "node/move/move_requests.h"
-#include "node/move/moves.h"
-#include "nodeset.h"
 #include "peers.h"
-#include "node/host/offers.h"
-#include "peer_calls.h"
-#include "node/balance/policy.h"
-#include "node/balance/reservations.h"
-#include "questions.h"
 #include "node/core/random.h"
 #include "reach.h"
+#include "node/core/planner.h"
 
 #define PEERS_MAX 4096
 #define WAITING_MAX (1U << 20) /* bytes of messages that wait for a connection */
@@ -90,10 +83,7 @@ void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
 	if (trouble == PEER_UNREACHABLE)
 		(void)err_prefix(&told, "%s cannot be reached", p->name);
-	moves_peer_lost(n, p, &told);
-	move_requests_peer_lost(n, p);
-	offers_peer_lost(n, p);
-	peer_calls_peer_lost(n, p, &told);
+	n->hooks->peer_lost(p, &told);
 	(void)policy_event(n, &ev, nullptr);
 }
 
@@ -133,7 +123,7 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
 	}
 	if (p && *address && port && (strcmp(p->address, address) != 0 || p->port != port)) {
 		if (p->port)
-			exec_note_address(n);
+			n->hooks->address_changed(n);
 		(void)snprintf(p->address, sizeof(p->address), "%s", address);
 		p->port = port;
 		p->not_before_ns = 0; /* it has moved: what failed before says nothing */
@@ -225,19 +215,6 @@ void peer_ping(struct peer *p)
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
 
-/* A greeting makes a connection one of a peer. */
-static void on_accept(struct peer *p, const struct wire_peer_accept *m)
-{
-	if (!doctor_accepted(p, m->mig))
-		moves_accept(p->node, p, m);
-}
-
-static void on_refuse(struct peer *p, const struct wire_peer_refuse *m)
-{
-	if (!doctor_refused(p, m))
-		moves_refuse(p->node, p, m);
-}
-
 static int on_turned_away(struct conn *c, const struct wire_peer_hello *m, struct err *e)
 {
 	const char *name = link_peer_name(c->link);
@@ -255,6 +232,7 @@ static int on_turned_away(struct conn *c, const struct wire_peer_hello *m, struc
 	    name);
 }
 
+/* A greeting binds the connection to a peer. */
 static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err *e)
 {
 	struct node *n = c->node;
@@ -318,30 +296,6 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 	return 0;
 }
 
-static void on_gossip(struct peer *p, const struct wire_peer_gossip *m)
-{
-	struct node *n = p->node;
-	const struct policy_node *window[POLICY_WINDOW_MAX];
-	struct wire_node_entry *entries, one;
-	struct wire_peer_gossip answer = {.reply = 0};
-	struct wire_list list = m->entries;
-	unsigned i, k;
-
-	while (wire_node_entry_next(&list, &one))
-		policy_entry(n, &one, p->name);
-	if (!m->reply)
-		return;
-	k = policy_freshest(n, window, policy_window_size(n->policy));
-	entries = calloc(k ? k : 1, sizeof(*entries));
-	if (!entries)
-		return;
-	for (i = 0; i < k; i++)
-		policy_to_wire(window[i], &entries[i]);
-	answer.entries = (struct wire_list){.items = entries, .count = k};
-	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &answer), nullptr);
-	free(entries);
-}
-
 uint64_t peer_trip_ns(const struct peer *p)
 {
 	const struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out : p->in;
@@ -349,14 +303,14 @@ uint64_t peer_trip_ns(const struct peer *p)
 	return c && c->state == CONN_OPEN ? link_trip_ns(c->link) : 0;
 }
 
-static void on_ping(struct peer *p, const struct wire_peer_ping *m)
+void peer_pinged(struct peer *p, const struct wire_peer_ping *m)
 {
 	struct wire_peer_pong a = {.id = m->id, .time_ns = clock_real_ns()};
 
 	(void)!peer_send(p, NODE_FRAME(p->node, peer_pong, &a), nullptr);
 }
 
-static void on_pong(struct peer *p, const struct wire_peer_pong *m)
+void peer_ponged(struct peer *p, const struct wire_peer_pong *m)
 {
 	uint64_t now = clock_mono_ns();
 
@@ -374,27 +328,10 @@ void peer_has_left(struct peer *p)
 
 	log_info("node %s leaves the cluster", p->name);
 	p->left = true;
-	exec_close(p->node);
+	p->node->hooks->peer_left(p->node);
 	(void)snprintf(ev.peer.name, sizeof(ev.peer.name), "%s", p->name);
 	(void)policy_event(p->node, &ev, nullptr);
 }
-
-/* The connection is closed by the one that leaves. */
-static void on_leave(struct peer *p, const uint8_t *key)
-{
-	members_note(p->node, p->name, key, MEMBER_LEFT);
-	peer_has_left(p);
-}
-
-#define ON(NAME, name, call)                                                                        \
-	case WIRE_##NAME: {                                                                         \
-		struct wire_##name m;                                                               \
-                                                                                                    \
-		if (wire_##name##_decode(&m, body, h->length) < 0)                                  \
-			return err_reason(e, REASON_PROTOCOL, -EPROTO, "a damaged %s came", #NAME); \
-		call;                                                                               \
-		return 0;                                                                           \
-	}
 
 int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body, struct err *e)
 {
@@ -411,35 +348,7 @@ int peers_frame(struct conn *c, const struct wire_header *h, const uint8_t *body
 	if (c->state != CONN_OPEN)
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s came before the greeting", wire_type_name(h->type));
 	p->heard_ns = clock_mono_ns();
-	switch (h->type) {
-		ON(PEER_GOSSIP, peer_gossip, on_gossip(p, &m))
-		ON(PEER_OFFER, peer_offer, offers_offer(n, p, &m))
-		ON(PEER_RESERVE, peer_reserve, reservations_requested(n, p, &m))
-		ON(PEER_RESERVED, peer_reserved, reservations_answered(n, p, &m))
-		ON(PEER_JOB, peer_job, offers_job(n, &m))
-		ON(PEER_ACCEPT, peer_accept, on_accept(p, &m))
-		ON(PEER_REFUSE, peer_refuse, on_refuse(p, &m))
-		ON(PEER_CANCEL, peer_cancel, offers_cancel(n, p, &m))
-		ON(PEER_MOVE_REQUEST, peer_move_request, move_request_came(n, p, &m))
-		ON(PEER_MOVE_RESULT, peer_move_result, move_request_answered(n, p, &m))
-		ON(PEER_NODE_SET, peer_node_set, nodeset_order(n, p, &m))
-		ON(PEER_NODE_SET_RESULT, peer_node_set_result, nodeset_result(n, p, &m))
-		ON(PEER_ASK, peer_ask, question_came(n, p, &m))
-		ON(PEER_ANSWER, peer_answer, question_answered(n, p, &m))
-		ON(PEER_EXEC_OPEN, peer_exec_open, exec_open(n, p, &m))
-		ON(PEER_EXEC_READY, peer_exec_ready, exec_ready(n, p, &m))
-		ON(PEER_REACH_ASK, peer_reach_ask, reach_probe(p))
-		ON(PEER_REACH, peer_reach, reach_told(p, &m))
-		ON(PEER_MEMBERS_HASH, peer_members_hash, members_hash(p, m.hash))
-		ON(PEER_MEMBERS_ASK, peer_members_ask, members_asked(p))
-		ON(PEER_MEMBERS, peer_members, members_told(p, &m))
-		ON(PEER_LEAVE, peer_leave, on_leave(p, link_peer_key(c->link)))
-		ON(PEER_PING, peer_ping, on_ping(p, &m))
-		ON(PEER_PONG, peer_pong, on_pong(p, &m))
-	default:
-		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is no message between daemons",
-				  wire_type_name(h->type));
-	}
+	return n->hooks->peer_message(p, link_peer_key(c->link), h, body, e);
 }
 
 void peers_close(struct node *n)
@@ -545,7 +454,7 @@ void peers_new_address(struct node *n)
 	struct peer *p;
 
 	(void)err_reason(&e, REASON_NODE_UNREACHABLE, -ENETRESET, "this node has got another address");
-	exec_note_address(n);
+	n->hooks->address_changed(n);
 	while ((c = from_lost_address(n)))
 		conn_fail(c, &e);
 	for (p = n->peers; p; p = p->next) {

@@ -7,8 +7,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "policy/policy.h"
+#include "wire/wire.h"
 #include "node/core/config.h"
-#include "node/report/doctor.h"
 #include "reach.h"
 
 struct buf;
@@ -16,6 +16,12 @@ struct conn;
 struct node;
 
 enum peer_trouble { PEER_FINE, PEER_UNREACHABLE, PEER_VERSION, PEER_KEY, PEER_TROUBLE__MAX };
+
+struct doctor_offer { /* the dry run that another node was asked for */
+	uint64_t sent_ns;
+	uint64_t mig; /* 0: no answer is awaited */
+	char misfit[ERR_TEXT_MAX]; /* what it has against this node's CPU */
+};
 
 struct peer {
 	struct peer *next;
@@ -59,5 +65,7 @@ void peer_ping(struct peer *p); /* connects if need be, whatever the backoff say
 const char *peer_trouble_word(enum peer_trouble t);
 void peer_has_left(struct peer *p); /* by its own word, or by the list of members */
 void peer_drop(struct peer *p); /* forgets it and closes its connections */
+void peer_pinged(struct peer *p, const struct wire_peer_ping *m);
+void peer_ponged(struct peer *p, const struct wire_peer_pong *m);
 
 #endif

@@ -8,12 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
-#include "node/report/overview.h"
 #include "node/core/config.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "peers.h"
-#include "node/api/processors.h"
 #include "questions.h"
 #include "node/core/random.h"
 
@@ -28,11 +26,6 @@ struct question {
 	void *arg;
 	char peer[NODE_NAME_MAX + 1];
 };
-
-static const struct known {
-	const char *word;
-	json_t *(*answer)(struct node *n, const json_t *params, struct err *e); /* nullptr: e says why */
-} known[] = {{"processes", overview_told}, {"admits", processors_admits}};
 
 void question_forget(struct question *q)
 {
@@ -114,7 +107,7 @@ struct question *question_ask(struct node *n, const char *name, const char *word
 	return nullptr;
 }
 
-void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w)
+void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w, const struct question_handler *known)
 {
 	json_t *params = json_loadb((const char *)w->params.data, w->params.len, JSON_REJECT_DUPLICATES, nullptr),
 	       *answer;
@@ -122,16 +115,15 @@ void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w
 	_cleanup_free_ char *text = nullptr;
 	struct err e = {0};
 	char word[33];
-	size_t i;
 
 	wire_str_copy(word, sizeof(word), w->question);
-	for (i = 0; i < ARRAY_SIZE(known) && strcmp(known[i].word, word) != 0; i++)
-		;
-	answer = i < ARRAY_SIZE(known) && json_is_object(params) ? known[i].answer(n, params, &e) : nullptr;
+	while (known->word && strcmp(known->word, word) != 0)
+		known++;
+	answer = known->word && json_is_object(params) ? known->answer(n, params, &e) : nullptr;
 	text = answer ? json_dumps(answer, JSON_COMPACT) : nullptr;
 	json_decref(answer);
 	json_decref(params);
-	if (i == ARRAY_SIZE(known))
+	if (!known->word)
 		(void)err_reason(&e, REASON_NODE_VERSION, -EOPNOTSUPP, "%s does not know this question: upgrade it",
 				 n->name);
 	else if ((!text && !e.code) || (text && strlen(text) > ANSWER_MAX))

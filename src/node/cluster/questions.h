@@ -20,7 +20,13 @@ typedef void (*answer_fn)(struct node *n, void *arg, json_t *answer, const struc
 struct question *question_ask(struct node *n, const char *name, const char *word, const json_t *params, uint64_t ns,
 			      answer_fn fn, void *arg, struct err *e);
 void question_forget(struct question *q); /* fn will not be called; nullptr is legal */
-void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w);
+
+struct question_handler {
+	const char *word; /* nullptr ends a table */
+	json_t *(*answer)(struct node *n, const json_t *params, struct err *e); /* nullptr: e says why */
+};
+
+void question_came(struct node *n, struct peer *p, const struct wire_peer_ask *w, const struct question_handler *known);
 void question_answered(struct node *n, const struct peer *p, const struct wire_peer_answer *w);
 void questions_peer_lost(struct node *n, const struct peer *p, const struct err *e);
 void questions_free(struct node *n);

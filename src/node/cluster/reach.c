@@ -8,7 +8,7 @@
 #include <time.h>
 #include "base/log.h"
 #include "conns.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "peers.h"
 #include "node/process/processes.h"

@@ -15,7 +15,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
-#include "node/process/measure.h"
 #include "launcher.h"
 #include "node.h"
 #include "random.h"
@@ -112,7 +111,7 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 	}
 	if (h.type == WIRE_LAUNCH_IO &&
 	    wire_launch_io_decode(&io, bytes + WIRE_HEADER_SIZE, (size_t)k - WIRE_HEADER_SIZE) == 0) {
-		measure_counts_came(n, io.processes);
+		n->hooks->call_counts_read(n, io.processes);
 		return;
 	}
 	if (h.type != WIRE_LAUNCH_DONE ||

@@ -20,11 +20,12 @@
 #include "wire/wire.h"
 #include "config.h"
 #include "control.h"
-#include "node/process/sample.h"
+#include "hooks.h"
 #include "settings.h"
 
 struct node {
 	struct loop *loop;
+	const struct node_hooks *hooks;
 	struct node_config cfg;
 	struct settings settings; /* of the configuration file */
 	uid_t uid; /* as whom the daemon runs */
@@ -48,7 +49,7 @@ struct node {
 	bool closed,
 	    kept; /* the policy was told that no guests are taken, and none of its own sent; see host/admission.c */
 
-	struct sampler sampler;
+	struct sampler *sampler;
 	struct policy *policy; /* always there; in no cluster it knows this node only */
 	struct buf actions; /* of the policy, that are to be carried out: one struct policy_action after the other */
 	struct recorder *recorder; /* nullptr: nothing is recorded */
@@ -56,7 +57,7 @@ struct node {
 	struct loop_watch *second; /* timer of the next sample */
 	struct loop_watch *tick; /* of gossip between two samples */
 
-	struct account *accounts; /* process/accounts.c */
+	struct account *accounts; /* report/accounts.c */
 	struct lives *lives; /* report/lifecycle.c; nullptr: no history is kept */
 	struct day *day; /* api/methods_day.c; nullptr: out of memory */
 	bool families_dirty;
@@ -81,7 +82,7 @@ struct node {
 	struct question *questions; /* to other nodes; cluster/questions.c */
 	struct view *views; /* of the cluster, by user; report/overview.c */
 	struct client_key *clients; /* cluster/clients.c */
-	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see balance/speed.c */
+	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see core/speed.c */
 
 	struct turn *turns; /* balance/start_queue.c */
 	struct loop_watch *round; /* balance/rounds.c */
@@ -107,12 +108,5 @@ struct node {
  */
 #define NODE_FRAME(n, name, m) \
 	(buf_clear(&(n)->frame), wire_##name##_encode(m, &(n)->frame) < 0 ? nullptr : &(n)->frame)
-
-/* main.c */
-/* Takes the node into the state "member": opens the port, makes the policy anew. */
-[[nodiscard]] int node_enter(struct node *n, struct err *e);
-/* The same with keys that were just stored. After an error they are gone, and the node is in no cluster. */
-[[nodiscard]] int node_enter_new(struct node *n, struct err *e);
-void node_exit(struct node *n); /* the reverse */
 
 #endif

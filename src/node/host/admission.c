@@ -21,13 +21,14 @@
 #include "node/core/compress.h"
 #include "node/core/config.h"
 #include "exec.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
 #include "offers.h"
-#include "node/balance/policy.h"
 #include "node/core/users.h"
+#include "node/move/moves.h"
+#include "node/process/sample.h"
 
-#define BARS_USER " takes no guests of user " /* the reason is that of a blocked node, which scripts rely on */
 #define GUESTS_NICE 10 /* a ninth of what another process gets: sched(7) */
 
 struct owner {
@@ -179,16 +180,6 @@ int admission_check_user(const struct node *n, const char *home, const char *use
 			  doubt.code ? ": it excludes a group, and cannot tell who is in it: " : "", doubt.text);
 }
 
-bool admission_bars_user(const struct err *refusal)
-{
-	return refusal->reason == REASON_NODE_BLOCKED && strstr(refusal->text, BARS_USER);
-}
-
-bool admission_keeps(const struct node *n, const char *comm)
-{
-	return words_match_program(&n->settings.programs_stay, comm);
-}
-
 /* ---- the owner's presence -------------------------------------------------------------------------------------- */
 
 #define IDLE_LOOK_NS (4 * NSEC_PER_SEC)
@@ -297,7 +288,7 @@ int admission_reload(struct node *n, struct err *e)
 	n->settings = s;
 	if (other_cpus)
 		bounds_reloaded(n);
-	sampler_limits(&n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
+	sampler_limits(n->sampler, n->cfg.cpus_milli ? n->cfg.cpus_milli : s.node_cpus,
 		       n->cfg.memory ? n->cfg.memory : s.node_memory, s.guests_keep_cpus, s.guests_keep_memory);
 	policy_reconfigure(n);
 	compress_tell(n);

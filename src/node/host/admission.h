@@ -23,8 +23,6 @@ void admission_expel(struct node *n); /* sends away the guests that are here, an
 /* Can processes of a home with that CPU run here, and go back? 0, or -ENOTSUP with e. *cpu is emptied unless they must
  * be shown no other features. */
 [[nodiscard]] int admission_check_cpu(const struct node *n, const char *home, struct cpu_features *cpu, struct err *e);
-bool admission_bars_user(const struct err *refusal); /* by admission_check() of another node */
-bool admission_keeps(const struct node *n, const char *comm); /* are programs of this name not moved by the policy? */
 /* Reads the configuration file again, and has everybody use it. -EINVAL with e: it has a mistake, nothing is changed.
  */
 [[nodiscard]] int admission_reload(struct node *n, struct err *e);

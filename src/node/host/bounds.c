@@ -14,7 +14,8 @@
 #include "guest_memory.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
+#include "node/process/sample.h"
 
 /* ---- memory and processes ---------------------------------------------------------------------------------------- */
 
@@ -54,7 +55,7 @@ static struct use use_of(struct helper *h)
 {
 	struct use u = {h, {(uint64_t)h->os_pid, hash_add_text(HASH_START, h->user)}, {h->rss, 1}};
 	struct proc_stat st;
-	pid_t pid = guest_memory_find(h, &st);
+	pid_t pid = helper_read_guest(h, &st);
 	uid_t uids[4];
 	gid_t gids[4];
 
@@ -63,7 +64,7 @@ static struct use use_of(struct helper *h)
 	if (!h->guest_uid && proc_read_uids(pid, uids, gids) == 0)
 		h->guest_uid = uids[0];
 	u.key[EACH] = h->guest_uid ? (uint64_t)h->guest_uid << 32 : u.key[EACH];
-	u.has[MEMORY] = (uint64_t)(MAX(st.rss_pages, 0) * h->node->sampler.page_size);
+	u.has[MEMORY] = (uint64_t)(MAX(st.rss_pages, 0) * h->node->sampler->page_size);
 	u.has[PROCESSES] = (uint64_t)MAX(st.num_threads, 1);
 	return u;
 }

@@ -11,12 +11,8 @@
 #include "base/err.h"
 
 struct helper;
+struct job_share;
 struct node;
-
-struct job_share { /* of the processors that a guest's job may use at home */
-	char name[17]; /* "": there is no such limit */
-	uint32_t cpu_milli;
-};
 
 /* May a guest of that user and size come? 0, or -errno with e. */
 [[nodiscard]] int bounds_admit(struct node *n, const char *user, uint64_t bytes, struct err *e);

@@ -9,19 +9,7 @@
 #include "base/log.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
-
-static bool is_allowed(const struct node *n)
-{
-	return n->settings.files_lend && strcmp(n->settings.files_direct.text, "no") != 0;
-}
-
-void direct_fill_settings(const struct node *n, struct wire_helper_settings *m)
-{
-	const char *text = n->settings.files_direct.text;
-
-	m->direct = is_allowed(n);
-	m->loose = wire_str(*text == '/' ? text : "");
-}
+#include "node/process/sample.h"
 
 static void on_launched(struct node *n, void *arg, pid_t pid, const struct err *e)
 {

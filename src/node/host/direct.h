@@ -3,9 +3,8 @@
 #ifndef GODWIT_NODE_DIRECT_H
 #define GODWIT_NODE_DIRECT_H
 
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 
-void direct_fill_settings(const struct node *n, struct wire_helper_settings *m); /* its fields direct and loose */
 /* HELPER_OPENER. fd stays the caller's; the agent learns of a refusal when that is closed. */
 void direct_start_opener(struct helper *agent, const struct wire_helper_opener *m, int fd);
 /* A quota may come while guests have direct files. */

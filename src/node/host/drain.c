@@ -18,13 +18,14 @@
 #include "wire/hold.h"
 #include "drain.h"
 #include "exec.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/process/processes.h"
 #include "node/move/roster.h"
 #include "node/core/users.h"
+#include "node/move/homecoming.h"
 
 #define WAKING_NS (60 * NSEC_PER_SEC)
 #define TIRED_NS (300 * NSEC_PER_SEC)

@@ -11,12 +11,12 @@
 #include "base/log.h"
 #include "node/core/config.h"
 #include "evict.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
-#include "node/api/methods.h"
-#include "node/move/move_requests.h"
+#include "move_requests.h"
 #include "node/core/node.h"
 #include "node/process/processes.h"
+#include "node/process/sample.h"
 
 #define EVICT_NS (60 * NSEC_PER_SEC)
 #define UNWANTED_NS (3600 * NSEC_PER_SEC)
@@ -149,7 +149,7 @@ bool evict(struct request *req, int64_t pid, const char *to)
 	/* A process of this node with the same number: who may not send guests away means that, and so does everybody
 	 * when it is away. */
 	if (strcmp(to, "home") != 0 || (t && t->host[0]) ||
-	    (req->uid != 0 && sampler_find(&n->sampler, (pid_t)pid) && !helper_find_guest_here(n, (pid_t)pid)))
+	    (req->uid != 0 && sampler_find(n->sampler, (pid_t)pid) && !helper_find_guest_here(n, (pid_t)pid)))
 		return false;
 	h = find_guest(n, pid, &e);
 	if (!h && !e.code)

@@ -36,7 +36,6 @@
 #include "exec.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
-#include "node/api/methods.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/core/random.h"

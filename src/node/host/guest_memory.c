@@ -31,10 +31,11 @@
 #include "base/threads.h"
 #include "bounds.h"
 #include "guest_memory.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "memcg_event.h"
-#include "node/balance/policy.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
+#include "node/process/sample.h"
 #include "policy/host_memory.h"
 
 #define AGENT (8ULL << 20) /* what a guest needs beside its own memory */
@@ -49,11 +50,6 @@
 #define ARRIVAL_NS (60 * NSEC_PER_SEC) /* in which its memory follows a guest, mostly */
 #define FREE_NS (200 * NSEC_PER_MSEC) /* until a process that ends has freed its first pages, on a busy node */
 #define AGAIN_NS (10 * NSEC_PER_SEC) /* a guest that has not gone by then is asked once more */
-
-static bool has_arrived(const struct helper *h)
-{
-	return h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
-}
 
 static const char *group_file(const struct guest_memory *r, const char *v1, const char *v2, char *buf, size_t cap)
 {
@@ -110,7 +106,7 @@ void guest_memory_agent(struct helper *h)
 
 	if (room_is_gone(r))
 		guest_memory_close(n);
-	if (!r->look && n->sampler.mem_total) /* its guest may grow before the next sample */
+	if (!r->look && n->sampler->mem_total) /* its guest may grow before the next sample */
 		r->look = loop_add_timer(n->loop, clock_mono_ns() + LOOK_MIN_NS, check_memory, n);
 	if (!r->dir[0])
 		room_open(r, h->os_pid);
@@ -124,30 +120,7 @@ void guest_memory_close(struct node *n)
 	if (n->room->usage_fd >= 0)
 		(void)close(n->room->usage_fd);
 	*n->room = (struct guest_memory){.usage_fd = -1};
-	n->sampler.beside = 0;
-}
-
-/* Not by the last sample, which lacks a guest that has just come. */
-pid_t guest_memory_find(const struct helper *h, struct proc_stat *ret)
-{
-	_cleanup_fclose_ FILE *children = h->guest ? nullptr : proc_open_children(h->os_pid, h->os_pid);
-
-	if (h->guest)
-		return proc_read_stat(h->guest, ret) == 0 ? h->guest : 0;
-	for (pid_t pid; (pid = proc_next_child(children));)
-		if (proc_read_stat(pid, ret) == 0 && !sample_is_godwit(ret->comm))
-			return pid;
-	return 0;
-}
-
-/* What a guest has in memory now; what its agent said a moment ago if that cannot be had. */
-static uint64_t guest_memory(const struct helper *h)
-{
-	struct proc_stat st;
-
-	if (!guest_memory_find(h, &st))
-		return h->rss;
-	return st.rss_pages > 0 ? (uint64_t)(st.rss_pages * h->node->sampler.page_size) : 0;
+	n->sampler->beside = 0;
 }
 
 /* The page cache of direct files counts as free memory already. */
@@ -163,32 +136,9 @@ static uint64_t read_used(const struct node *n)
 		return sample_without_cache(n->room->dir, !n->room->v2, strtoull(text, nullptr, 10));
 	}
 	for (h = n->helpers; h; h = h->next)
-		if (has_arrived(h))
-			used += guest_memory(h);
+		if (helper_has_guest(h))
+			used += helper_guest_bytes(h);
 	return used;
-}
-
-/* Free memory, less what is still to follow the guests that have come within that time. */
-static uint64_t left_after_arrivals(const struct node *n, uint64_t within_ns)
-{
-	uint64_t left = n->sampler.mem_free, now = clock_mono_ns();
-	const struct helper *h;
-
-	for (h = n->helpers; h; h = h->next) {
-		uint64_t has, comes;
-
-		if (!has_arrived(h) || now - h->arrived_ns > within_ns)
-			continue;
-		has = guest_memory(h);
-		comes = h->rss > has ? h->rss - has : 0;
-		left = left > comes ? left - comes : 0;
-	}
-	return left;
-}
-
-uint64_t guest_memory_left(const struct node *n)
-{
-	return left_after_arrivals(n, UINT64_MAX);
 }
 
 /* The time in which the biggest guest leaves. */
@@ -198,7 +148,7 @@ static uint64_t leave_ms(const struct node *n)
 	uint64_t most = 0;
 
 	for (h = n->helpers; h; h = h->next)
-		if (has_arrived(h) && h->rss > most)
+		if (helper_has_guest(h) && h->rss > most)
 			most = h->rss;
 	return LEAVE_NS / NSEC_PER_MSEC + most * 1000 / LEAVE_RATE;
 }
@@ -213,14 +163,14 @@ static void note_growth(struct node *n)
 	for (h = r->usage_fd < 0 ? n->helpers : nullptr; h; h = h->next)
 		if (h->kind == HELPER_AGENT && !h->arrived_ns)
 			r->growth = (struct growth){0};
-	growth_note(&r->growth, n->sampler.mem_free + read_used(n), clock_mono_ns(), leave_ms(n));
+	growth_note(&r->growth, n->sampler->mem_free + read_used(n), clock_mono_ns(), leave_ms(n));
 }
 
 /* The memory of a guest that has left is free only when the kernel has ended its process. */
 static struct policy_host host_of(const struct node *n)
 {
-	return (struct policy_host){.total = n->sampler.mem_total,
-				    .free = n->sampler.mem_free,
+	return (struct policy_host){.total = n->sampler->mem_total,
+				    .free = n->sampler->mem_free,
 				    .growth = growth_expected(&n->room->growth, leave_ms(n)),
 				    .is_being_freed = clock_mono_ns() < n->room->freed_ns};
 }
@@ -247,7 +197,7 @@ void guest_memory_evict(struct node *n, const struct policy_action *a)
 		return;
 	log_info("guest %lld (%s) of %s is sent home: it uses %llu MiB, and this node has only %llu MiB free",
 		 (long long)h->pid, h->comm, h->home, (unsigned long long)a->job.value >> 20,
-		 (unsigned long long)n->sampler.mem_free >> 20);
+		 (unsigned long long)n->sampler->mem_free >> 20);
 	guest_memory_send_home(h, REASON_HOST_MEMORY);
 }
 
@@ -278,7 +228,7 @@ static bool at_bound(const struct node *n)
 static bool waits_for_memory(const struct helper *h)
 {
 	struct proc_stat st;
-	_cleanup_thread_walk_ struct thread_walk threads = {.pid = guest_memory_find(h, &st)};
+	_cleanup_thread_walk_ struct thread_walk threads = {.pid = helper_read_guest(h, &st)};
 
 	for (pid_t tid; (tid = thread_walk_next(&threads));)
 		if (proc_read_stat(tid, &st) == 0 && st.state == 'D')
@@ -300,7 +250,7 @@ static void raise_bound(struct node *n, uint64_t now)
 		r->raises = 0;
 	else if (now - r->raised_ns < wait)
 		return;
-	write_bound(n, (used > r->bound ? used : r->bound) + n->sampler.mem_free / (h ? 8 : 4));
+	write_bound(n, (used > r->bound ? used : r->bound) + n->sampler->mem_free / (h ? 8 : 4));
 	r->raises += h && r->raises < RAISES_MAX;
 	r->raised_ns = now;
 }
@@ -311,10 +261,10 @@ static void report_shortage(struct node *n, const struct policy_host *host)
 	struct policy_event ev = {.type = POLICY_EV_GUEST, .now_ns = clock_mono_ns()};
 
 	for (const struct helper *h = n->helpers; h; h = h->next) {
-		if (!has_arrived(h))
+		if (!helper_has_guest(h))
 			continue;
 		ev.resident = (struct policy_guest){.pid = h->os_pid,
-						    .bytes = guest_memory(h),
+						    .bytes = helper_guest_bytes(h),
 						    .earlier_bytes = h->had ? h->had : h->rss,
 						    .is_leaving = guest_memory_relieves(h),
 						    .waits = host->is_at_bound && waits_for_memory(h)};
@@ -345,12 +295,12 @@ static void check_memory(void *arg)
 	struct policy_host host;
 
 	n->room->look = nullptr;
-	sampler_memory(&n->sampler);
+	sampler_memory(n->sampler);
 	note_growth(n);
 	host = host_of(n);
 	mark = policy_host_mark(&host);
 	/* An arriving guest's pages do not wait while another guest leaves. */
-	mem_free = host.free = left_after_arrivals(n, ARRIVAL_NS);
+	mem_free = host.free = helpers_free_memory(n, ARRIVAL_NS);
 	host.is_at_bound = at_bound(n);
 	if (mem_free < mark || host.is_at_bound)
 		report_shortage(n, &host);
@@ -380,7 +330,7 @@ static void look_now(struct node *n)
  */
 static void set_bound(struct node *n, uint64_t bound)
 {
-	uint64_t step = n->sampler.mem_total / 500 + 1;
+	uint64_t step = n->sampler->mem_total / 500 + 1;
 
 	if (n->room->dir[0] && (bound >= n->room->bound + step || n->room->bound >= bound + step))
 		write_bound(n, bound);
@@ -388,31 +338,31 @@ static void set_bound(struct node *n, uint64_t bound)
 
 uint64_t guest_memory_bound(const struct node *n)
 {
-	const struct policy_host host = {.total = n->sampler.mem_total, .free = n->sampler.mem_free};
+	const struct policy_host host = {.total = n->sampler->mem_total, .free = n->sampler->mem_free};
 
 	return host.total ? policy_host_bound(&host, read_used(n)) : 0;
 }
 
 uint64_t guest_memory_needed(const struct node *n, uint64_t bytes)
 {
-	uint64_t mark = policy_host_mark(&(struct policy_host){.total = n->sampler.mem_total}), reserve;
+	uint64_t mark = policy_host_mark(&(struct policy_host){.total = n->sampler->mem_total}), reserve;
 	struct policy_params params;
 
 	policy_params_init(&params);
-	reserve = n->sampler.mem_total / 100 * params.reserve_percent; /* below that the policy lets no guest in */
+	reserve = n->sampler->mem_total / 100 * params.reserve_percent; /* below that the policy lets no guest in */
 	return bytes + AGENT + (mark > reserve ? mark - reserve : 0);
 }
 
 void guest_memory_give_budget(struct helper *h)
 {
 	struct node *n = h->node;
-	uint64_t has = guest_memory(h), sharers = 0;
+	uint64_t has = helper_guest_bytes(h), sharers = 0;
 	struct policy_host host;
 	struct wire_helper_budget m;
 
 	for (const struct helper *other = n->helpers; other; other = other->next)
 		sharers += other->kind == HELPER_AGENT && other->home_reason == REASON_SPILLS;
-	sampler_memory(&n->sampler);
+	sampler_memory(n->sampler);
 	host = host_of(n);
 	m.bytes = policy_spill_budget(&host, has, bounds_memory_of(h), sharers);
 	if (helper_send(h, NODE_FRAME(n, helper_budget, &m), -1) == 0 && has <= m.bytes)
@@ -422,7 +372,7 @@ void guest_memory_give_budget(struct helper *h)
 static void note_sizes(struct node *n)
 {
 	for (struct helper *h = n->helpers; h; h = h->next) {
-		uint64_t has = has_arrived(h) ? guest_memory(h) : 0;
+		uint64_t has = helper_has_guest(h) ? helper_guest_bytes(h) : 0;
 
 		has = MAX(has, h->rss);
 		h->had = !h->arrived_ns ? 0 : h->had && has > h->had ? h->had + (has - h->had) / 8 : has;
@@ -436,13 +386,13 @@ void guest_memory_second(struct node *n)
 
 	for (h = n->helpers; h && !(h->greeted && h->kind == HELPER_AGENT); h = h->next)
 		;
-	if (!h || !n->sampler.mem_total) {
+	if (!h || !n->sampler->mem_total) {
 		guest_memory_close(n);
 		return;
 	}
 	note_sizes(n);
 	r->used = read_used(n);
-	sampler_guests(&n->sampler, r->dir, r->v2 ? r->used : 0);
+	sampler_guests(n->sampler, r->dir, r->v2 ? r->used : 0);
 	if (!r->stuck_ns)
 		set_bound(n, guest_memory_bound(n));
 	look_now(n);

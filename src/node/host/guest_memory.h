@@ -12,7 +12,6 @@ struct loop_watch;
 struct memcg_event;
 struct node;
 struct policy_action;
-struct proc_stat;
 
 struct guest_memory {
 	char dir[512]; /* of the control group in which the agents live; "": there is none, or no guest */
@@ -33,9 +32,6 @@ void guest_memory_evict(struct node *n, const struct policy_action *a); /* POLIC
 void guest_memory_gone(const struct helper *h); /* its guest has left */
 void guest_memory_give_budget(struct helper *h); /* to the agent of a guest that spills */
 void guest_memory_second(struct node *n); /* after each sample */
-/* Free memory without what guests are still getting from home (post-copy): what is left for others. */
-uint64_t guest_memory_left(const struct node *n);
-pid_t guest_memory_find(const struct helper *h, struct proc_stat *ret); /* the guest of an agent; 0: there is none */
 void guest_memory_send_home(struct helper *h, unsigned reason);
 bool guest_memory_relieves(const struct helper *h); /* was it told to go a moment ago? */
 uint64_t guest_memory_bound(const struct node *n); /* what guests may use together now; 0: not known */

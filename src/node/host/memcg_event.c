@@ -17,8 +17,9 @@
 #include <unistd.h>
 #include "base/file.h"
 #include "memcg_event.h"
-#include "guest_memory.h"
 #include "node/core/node.h"
+#include "node/process/sample.h"
+#include "guest_memory.h"
 
 struct memcg_event {
 	struct node *node;
@@ -78,7 +79,7 @@ static struct memcg_event *add_threshold(struct node *n, uint64_t used, void (*f
 void memcg_event_set(struct node *n, uint64_t used, void (*fn)(struct node *n))
 {
 	const struct memcg_event *old = n->room->bell;
-	uint64_t step = n->sampler.mem_total / 500 + 1;
+	uint64_t step = n->sampler->mem_total / 500 + 1;
 	char path[640], text[24];
 
 	if (!n->room->dir[0] || (old && used < old->used + step && old->used < used + step))

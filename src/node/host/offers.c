@@ -23,17 +23,17 @@
 #include "node/core/config.h"
 #include "evict.h"
 #include "guest_memory.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
 #include "offers.h"
 #include "node/cluster/peers.h"
-#include "node/balance/policy.h"
+#include "node/core/planner.h"
 #include "node/core/random.h"
+#include "node/core/why.h"
 #include "node/move/relink.h"
-#include "node/report/explain.h"
-#include "node/report/trial.h"
 #include "node/process/measure.h"
+#include "node/process/sample.h"
 
 #define OFFERS_MAX 64
 
@@ -181,9 +181,6 @@ void offers_helper_hello(struct helper *h)
 {
 	struct offer *o = find_offer(h->node, h->mig);
 
-	guest_memory_agent(h);
-	if (trial_helper_hello(h))
-		return;
 	if (o && o->state == OFFER_LAUNCH)
 		order_agent(o, h);
 	/* Its offer was given back, or belonged to the daemon before us. One that has a link may pass GO any moment. */
@@ -217,7 +214,7 @@ void offers_helper_prepared(struct helper *h, const struct wire_helper_prepared 
 	struct offer *o = find_offer(h->node, w->mig);
 	char sentence[ERR_TEXT_MAX];
 
-	if (trial_helper_prepared(h, w) || !o || o->state != OFFER_PREPARE || o->agent != h->os_pid)
+	if (!o || o->state != OFFER_PREPARE || o->agent != h->os_pid)
 		return;
 	wire_str_copy(sentence, sizeof(sentence), w->sentence);
 	if (w->error) {
@@ -396,7 +393,7 @@ void offers_offer(struct node *n, struct peer *p, const struct wire_peer_offer *
 	random_bytes(o->psk, sizeof(o->psk));
 	n->offers = o;
 	enter_state(o, OFFER_LAUNCH);
-	sampler_memory(&n->sampler); /* what guests have taken since the last sample would count twice in the bound */
+	sampler_memory(n->sampler); /* what guests have taken since the last sample would count twice in the bound */
 	if (fault_point(FAULT_AGENT_LAUNCH) < 0)
 		(void)err_reason(&e, REASON_FAULT, -EIO, "fault point agent-launch");
 	else

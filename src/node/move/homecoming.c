@@ -13,11 +13,11 @@
 #include <string.h>
 #include <sys/param.h>
 #include "base/log.h"
-#include "node/balance/policy.h"
-#include "helpers.h"
-#include "node/report/lifecycle.h"
+#include "node/process/helpers.h"
 #include "move.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
+#include "spilling.h"
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
 #include "wire/room.h"
@@ -148,7 +148,7 @@ static void note_no_place(struct tracked *t, const struct search *s, const char 
 		return;
 	t->homecoming.told = true;
 	log_warn("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e->text);
-	lifecycle_refused(t, t->node->name, e);
+	t->node->hooks->move_refused(t, t->node->name, e);
 	tty_notice_line(
 	    t,
 	    "%s (process %d) is to leave %s, but has no place: %s. It is lost if %s shuts down or runs out of memory.",
@@ -313,7 +313,7 @@ void homecoming_asked(struct helper *h, const struct wire_helper_room_ask *m)
 	if (m->needed && !has_waited) {
 		tty_notice_line(t, "%s (process %d) needs its home, and waits for memory there: %s.", t->comm, t->pid,
 				e.text);
-		lifecycle_refused(t, t->node->name, &e);
+		t->node->hooks->move_refused(t, t->node->name, &e);
 	}
 	if (!m->evicted && !(m->needed && has_waited))
 		log_info("process %d (%s) stays on %s: %s", t->pid, t->comm, t->host, e.text);

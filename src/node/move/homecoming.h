@@ -11,18 +11,6 @@
 struct helper;
 struct tracked;
 
-struct homecoming { /* of one process, for its present stay */
-	uint64_t left_bytes; /* its size at its last offer */
-	bool is_expected; /* the planner has reserved its memory at home */
-	bool is_judged; /* the planner is being asked about it */
-	bool is_needed; /* the guest waits for room at home, and cannot do without */
-	bool refused; /* its shepherd was told that there is no room */
-	bool awaited; /* its shepherd waits for the end of a move to another node */
-	uint64_t no_disk_ns; /* when it could not be frozen, */
-	char no_disk[160]; /* and why */
-	bool told; /* its owner has heard that it has no place */
-};
-
 bool homecoming_judges(const struct tracked *t, enum move_cause cause); /* a move home for that cause */
 /* May it come home for that cause? 0, or -EBUSY with e, whose reason is REASON_NODE_FULL. */
 [[nodiscard]] int homecoming_check(struct tracked *t, enum move_cause cause, struct err *e);

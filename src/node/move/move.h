@@ -43,7 +43,6 @@ struct peer *move_connect(struct node *n, const char *to, struct err *e);
 int move_send_offer(struct move *m, struct peer *p, struct err *e);
 void move_cancel_offer(struct move *m);
 
-uint64_t move_memory_bytes(const struct tracked *t); /* wherever the process is */
 int move_count_begin(struct move *m, struct err *e); /* an error: home has no room for it */
 void move_count_end(struct move *m, bool ok, bool target_fault, unsigned reason);
 

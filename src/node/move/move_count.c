@@ -5,19 +5,12 @@
  */
 #include <errno.h>
 #include <stdio.h>
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "move.h"
 #include "node/core/node.h"
-#include "node/balance/policy.h"
+#include "node/core/planner.h"
+#include "homecoming.h"
 #include "node/process/processes.h"
-
-uint64_t move_memory_bytes(const struct tracked *t)
-{
-	if (t->host[0])
-		return t->shepherd ? t->shepherd->rss : 0;
-	/* Not the last sample: a program may have grown since, and the target must know. */
-	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
-}
 
 /* A process that comes home is expected here, as any guest that was admitted; one that is sent away by hand
  * is expected there. What the policy itself has ordered, it knows. Several hosts may have counted on the same
@@ -34,7 +27,7 @@ int move_count_begin(struct move *m, struct err *e)
 		ev.offer.mig = m->mig;
 		(void)snprintf(ev.offer.from, sizeof(ev.offer.from), "%s", m->from);
 		/* homecoming_reserve() has the memory of the other returns counted. */
-		ev.offer.bytes = homecoming_judges(m->t, m->cause) ? 0 : move_memory_bytes(m->t);
+		ev.offer.bytes = homecoming_judges(m->t, m->cause) ? 0 : measure_size_now(m->t);
 		ev.offer.job = m->pid;
 		ev.offer.features_ok = ev.offer.returning = true;
 		ev.offer.automatic = m->cause == MOVE_BALANCE || m->cause == MOVE_STREAMS;

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 #include "base/cpu_features.h"
 #include "base/fault.h"
-#include "node/process/job_limits.h"
+#include "job_limits.h"
 #include "move.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
@@ -15,11 +15,12 @@
 #include "node/cluster/reach.h"
 #include "spilling.h"
 #include "node/core/users.h"
+#include "node/process/sample.h"
 
 /* CPU that the process wants where it is, in thousandths; 0: not known. */
 static uint32_t cpu_demand(const struct node *n, const struct tracked *t)
 {
-	const struct sample_proc *s = t->host[0] ? nullptr : sampler_find(&n->sampler, t->pid);
+	const struct sample_proc *s = t->host[0] ? nullptr : sampler_find(n->sampler, t->pid);
 
 	return s ? s->load_milli : 0;
 }
@@ -53,7 +54,7 @@ struct peer *move_connect(struct node *n, const char *to, struct err *e)
 int move_send_offer(struct move *m, struct peer *p, struct err *e)
 {
 	struct node *n = m->node;
-	uint64_t rss = spilling_is_on(m->t) ? SPILLED_IMAGE_BYTES : move_memory_bytes(m->t);
+	uint64_t rss = spilling_is_on(m->t) ? SPILLED_IMAGE_BYTES : measure_size_now(m->t);
 	struct err unnamed = {0};
 	struct user user;
 	int named = user_by_uid(m->t->ruid, &user, &unnamed);

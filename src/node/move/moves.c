@@ -25,24 +25,24 @@
 #include "base/freezer.h"
 #include "base/log.h"
 #include "base/say.h"
-#include "node/host/admission.h"
 #include "node/core/config.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "node/core/launcher.h"
-#include "node/report/lifecycle.h"
 #include "node/cluster/members.h"
-#include "node/report/metrics.h"
 #include "move.h"
 #include "node/core/node.h"
-#include "node/balance/policy.h"
 #include "node/cluster/peers.h"
 #include "node/process/processes.h"
-#include "node/process/shared_pages.h"
+#include "shared_pages.h"
 #include "node/core/random.h"
 #include "node/cluster/reach.h"
+#include "node/core/planner.h"
 #include "node/process/tty_notice.h"
 #include "node/core/users.h"
+#include "homecoming.h"
+#include "relink.h"
+#include "node/process/sample.h"
 
 #define MEASURE_NS NSEC_PER_SEC /* then the last figures count */
 #define OFFER_NS (8 * NSEC_PER_SEC) /* an agent is started meanwhile */
@@ -132,12 +132,12 @@ static bool note_place(struct tracked *t, struct wire_bytes host, unsigned reaso
 		name[0] = '\0';
 	if (!strcmp(t->host, name))
 		return false;
-	lifecycle_known(t); /* a child that was born on a host has no record until it moves */
+	t->node->hooks->process_relocating(t); /* a child that was born on a host has no record until it moves */
 	set_place(t, name);
 	t->moves++;
 	if (!name[0])
 		t->last_home_reason = reason;
-	lifecycle_placed(t, reason, why, freeze_us);
+	t->node->hooks->process_placed(t, reason, why, freeze_us);
 	t->measured.arrival = arrival_for(reason);
 	measure_report(t);
 	return true;
@@ -222,9 +222,9 @@ static void finish_move(struct move *m, struct move_result *r)
 		n->n_moves += !r->err.code;
 		n->n_failed_moves += !!r->err.code;
 		if (!r->err.code)
-			metrics_moved(n, r);
+			n->hooks->move_succeeded(n, r);
 		if (m->t && r->err.code && strcmp(m->to, tracked_place(n, m->t)) != 0)
-			lifecycle_refused(m->t, m->to, &r->err);
+			n->hooks->move_refused(m->t, m->to, &r->err);
 	}
 	if (m->at_once) {
 		*m->at_once = r->err;
@@ -256,7 +256,7 @@ static void note_refusal(struct move *m, unsigned reason, const char *sentence)
 
 static uint32_t order_ms(const struct move *m)
 {
-	uint64_t more = m->t && (m->t->host[0] || m->disk) ? move_memory_bytes(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
+	uint64_t more = m->t && (m->t->host[0] || m->disk) ? measure_size_now(m->t) / MOVE_LEAST_BYTES_PER_MS : 0;
 
 	return ORDER_MS + (uint32_t)(more < UINT32_MAX / 2 ? more : UINT32_MAX / 2);
 }
@@ -424,7 +424,7 @@ static void note_frozen(struct tracked *t, const struct move *m)
 				"%s (process %d) %s %s, and no node has room for it. It is frozen on disk, and goes on "
 				"when one has %s free.",
 				t->comm, t->pid, was_home ? "does not fit beside the other jobs on" : "had to leave",
-				m->from, say_bytes(move_memory_bytes(t)).s);
+				m->from, say_bytes(measure_size_now(t)).s);
 }
 
 /* Notes where it is now, also when nobody waits for it any more. */
@@ -595,6 +595,12 @@ void moves_accept(struct node *n, struct peer *p, const struct wire_peer_accept 
 	need_shepherd(m);
 }
 
+/* Returns true if the host has refused this user only. */
+static bool bars_user(const struct err *refusal)
+{
+	return refusal->reason == REASON_NODE_BLOCKED && strstr(refusal->text, BARS_USER);
+}
+
 void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse *w)
 {
 	struct move *m = find_move(n, w->mig);
@@ -612,7 +618,7 @@ void moves_refuse(struct node *n, struct peer *p, const struct wire_peer_refuse 
 		return;
 	}
 	m->settled = true;
-	fail_move(m, e.reason != REASON_EVICTED && !admission_bars_user(&e), &e); /* others may well go there */
+	fail_move(m, e.reason != REASON_EVICTED && !bars_user(&e), &e); /* others may well go there */
 }
 
 void moves_peer_lost(struct node *n, struct peer *p, const struct err *e)
@@ -637,7 +643,7 @@ void moves_peer_lost(struct node *n, struct peer *p, const struct err *e)
 static int refuse_at_once(struct node *n, const struct tracked *t, const char *to, bool look, bool dry_run,
 			  struct err *e)
 {
-	const struct sample_proc *s = sampler_find(&n->sampler, t->pid);
+	const struct sample_proc *s = sampler_find(n->sampler, t->pid);
 	struct policy_node_view v;
 	struct proc_stat st;
 

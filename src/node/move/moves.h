@@ -10,6 +10,8 @@
 #include "node/core/config.h"
 
 #define MOVE_LEAST_BYTES_PER_MS 10000 /* of a slow line */
+/* A host refuses a user with these words. The reason is that of a blocked node, which scripts rely on. */
+#define BARS_USER " takes no guests of user "
 
 struct helper;
 struct move;

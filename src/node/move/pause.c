@@ -7,7 +7,7 @@
 
 #include "base/log.h"
 #include "wire/reasons.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
 #include "node/process/processes.h"
@@ -15,11 +15,6 @@
 
 #define ORDER_MS 60000
 #define LAUNCH_AGAIN_NS (2 * NSEC_PER_SEC)
-
-bool pause_is_on(const struct tracked *t)
-{
-	return !t->host[0] && clock_mono_ns() < t->pause.until_ns;
-}
 
 /* A shepherd that takes no message is lost, which its connection tells. */
 static void send_order(struct tracked *t)

@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "node/core/config.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/node.h"
 #include "relink.h"
 #include "node/cluster/peers.h"

@@ -9,13 +9,7 @@
 
 struct helper;
 struct node;
-
-/* The links that a shepherd may have; 0: none. */
-struct relink_links {
-	bool known; /* false: it may have any */
-	uint64_t ordered; /* of a move that it has not answered yet */
-	uint64_t present, previous; /* pages may still come from the previous host */
-};
+struct relink_links;
 
 void relink_ordered(struct relink_links *l, uint64_t link_id); /* the shepherd is ordered to open that one */
 void relink_answered(struct relink_links *l, bool used); /* used: its process has gone by it */

@@ -21,7 +21,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "node/core/control.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "roster.h"

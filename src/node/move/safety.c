@@ -3,16 +3,14 @@
 #include "safety.h"
 
 #include <stdio.h>
-#include <sys/inotify.h>
 #include <sys/param.h>
-#include <unistd.h>
 #include "base/say.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "move.h"
-#include "node/balance/policy.h"
 #include "node/core/control.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
 #include "node/process/processes.h"
 
 #define ORDER_NS (30 * NSEC_PER_SEC) /* beside the image itself */
@@ -71,7 +69,7 @@ static void on_timeout(void *arg)
 void safety_order(struct tracked *t, struct request *req)
 {
 	struct safety *s = t->host[0] && t->shepherd ? &t->shepherd->safety : nullptr;
-	uint64_t ns = ORDER_NS + move_memory_bytes(t) / MOVE_LEAST_BYTES_PER_MS * NSEC_PER_MSEC;
+	uint64_t ns = ORDER_NS + measure_size_now(t) / MOVE_LEAST_BYTES_PER_MS * NSEC_PER_MSEC;
 
 	if (!s) {
 		req_refuse(req, REASON_ALREADY_THERE, "process %d is at home, where it depends on no other node",
@@ -131,34 +129,8 @@ void safety_give_turn(struct node *n, pid_t pid)
 		send_turn(t->shepherd);
 }
 
-/* Returns the instance that another shepherd of the user has, or -1. */
-static int find_notifier(const struct helper *h, uid_t user)
-{
-	for (const struct helper *other = h->node->helpers; other; other = other->next) {
-		if (other != h && other->safety.has_notifier && other->safety.user == user)
-			return other->safety.notifier;
-	}
-	return -1;
-}
-
-int safety_notifier(struct tracked *t)
-{
-	struct safety *s = &t->shepherd->safety;
-
-	if (s->has_notifier)
-		return s->notifier;
-	s->user = t->ruid;
-	s->notifier = find_notifier(t->shepherd, s->user);
-	if (s->notifier < 0)
-		s->notifier = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-	s->has_notifier = s->notifier >= 0;
-	return s->notifier;
-}
-
 void safety_end(struct helper *h)
 {
-	if (h->safety.has_notifier && find_notifier(h, h->safety.user) < 0)
-		(void)close(h->safety.notifier);
 	if (h->safety.waits && h->fate == HELPER_END_HOME)
 		req_refuse(take_request(&h->safety), REASON_ALREADY_THERE,
 			   "the process has come home, where it depends on no other node");

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "base/log.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "homecoming.h"
 #include "move.h"
 #include "node/core/json.h"

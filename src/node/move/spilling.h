@@ -13,15 +13,6 @@ struct helper;
 struct node;
 struct tracked;
 
-struct spilling { /* a shepherd's, as in HELPER_SPILL */
-	uint64_t heard_ns; /* 0: its process does not spill */
-	uint64_t absent, stored;
-	uint64_t travelled, travelled_ns, per_s;
-	struct wire_keeper_state *keepers; /* owned */
-	size_t keepers_n;
-	uint64_t not_before_ns; /* no keeper gets more earlier */
-};
-
 bool spilling_is_on(const struct tracked *t);
 void spilling_heard(struct helper *h, const struct wire_helper_spill *m);
 bool spilling_ends_keeper(struct tracked *t); /* it is to leave its host. False: it is no keeper */

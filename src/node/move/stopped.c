@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include "base/file.h"
-#include "helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
 

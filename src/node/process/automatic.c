@@ -20,6 +20,7 @@
 #include "node/core/node.h"
 #include "node/core/users.h"
 #include "processes.h"
+#include "sample.h"
 
 #define FORMAT 1
 #define FILE_MAX (16U << 20)
@@ -280,7 +281,7 @@ static bool has_computed(struct sample_proc *p)
 /* `godwit pin` and `treat` hold for later children, too. */
 static enum process_treat inherited_treat(const struct node *n, const struct sample_proc *p)
 {
-	for (int i = 0; p && i < ANCESTORS_MOST; i++, p = sampler_find(&n->sampler, p->ppid)) {
+	for (int i = 0; p && i < ANCESTORS_MOST; i++, p = sampler_find(n->sampler, p->ppid)) {
 		const struct tracked *t = tracked_find(n, p->pid);
 
 		if (t && t->treat != TREAT_AUTO)
@@ -324,8 +325,8 @@ void automatic_second(struct node *n)
 	bool wanted = *n->settings.programs_auto.text || json_object_size(n->choices->users);
 
 	tracked_each(n, check_wanted, nullptr);
-	for (size_t i = 0; wanted && i < n->sampler.n_procs; i++) {
-		struct sample_proc *p = &n->sampler.procs[i];
+	for (size_t i = 0; wanted && i < n->sampler->n_procs; i++) {
+		struct sample_proc *p = &n->sampler->procs[i];
 
 		if (!p->family && !p->kernel && p->pid > 1 && has_computed(p))
 			take(n, p);

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "node/move/helpers.h"
+#include "helpers.h"
 #include "processes.h"
 #include "syscalls/syscalls.h"
 

@@ -13,6 +13,7 @@
 #include "base/threads.h"
 #include "node/core/config.h"
 #include "node/core/node.h"
+#include "sample.h"
 
 /* So much of the path leads to groups that both are in. */
 static size_t common_prefix(const char *a, const char *b)

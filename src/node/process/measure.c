@@ -15,14 +15,13 @@
 #include "base/file.h"
 #include "base/hash.h"
 #include "base/threads.h"
-#include "node/balance/policy.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
-#include "node/host/admission.h"
-#include "node/host/guest_memory.h"
-#include "node/move/helpers.h"
-#include "node/move/pause.h"
+#include "node/core/planner.h"
+#include "node/core/random.h"
+#include "helpers.h"
 #include "processes.h"
+#include "sample.h"
 
 constexpr unsigned COUNTS_MAX = 32; /* processes in one LAUNCH_CALLS */
 constexpr unsigned THREADS_MAX = 64; /* A poll reads no more; the next sample tells of the rest. */
@@ -97,7 +96,7 @@ static uint64_t undroppable_bytes(pid_t pid)
  */
 static void measure_size(struct tracked *t, const struct proc_stat *st)
 {
-	uint64_t page = (uint64_t)t->node->sampler.page_size, rss = (uint64_t)MAX(st->rss_pages, 0) * page;
+	uint64_t page = (uint64_t)t->node->sampler->page_size, rss = (uint64_t)MAX(st->rss_pages, 0) * page;
 	struct measured *m = &t->measured;
 	bool is_forked = st->flags & PROC_FORKED;
 
@@ -127,8 +126,8 @@ uint64_t measure_size_away(const struct tracked *t)
 void measure_memory(struct node *n)
 {
 	struct policy_event ev = {.type = POLICY_EV_MEMORY, .now_ns = clock_mono_ns()};
-	uint64_t following = n->sampler.mem_free - guest_memory_left(n);
-	struct sampler now = n->sampler;
+	uint64_t following = n->sampler->mem_free - helpers_free_memory(n, UINT64_MAX);
+	struct sampler now = *n->sampler;
 
 	now.memory_limit = now.memory_kept = 0;
 	sampler_memory(&now);
@@ -140,7 +139,7 @@ void measure_memory(struct node *n)
 
 static uint32_t flags_of(const struct tracked *t)
 {
-	const struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	const struct sample_proc *p = sampler_find(t->node->sampler, t->pid);
 	bool is_stopped = t->host[0] ? t->shepherd && t->shepherd->stopped : p && p->state == 'T';
 	bool is_being_released = t->shepherd && t->moves && clock_mono_ns() < t->arrived_ns + NSEC_PER_SEC &&
 				 !pause_is_on(t);
@@ -175,7 +174,7 @@ static struct policy_event task_event(struct tracked *t)
 	    .job = t->family,
 	    .flags = flags_of(t),
 	    .treat = policy_treat_flag(t->protection.options & RUN_SPILL ? TREAT_ALONE : t->treat),
-	    .confined = admission_keeps(t->node, t->comm) ? REASON_PROGRAM : t->confined,
+	    .confined = program_must_stay(t->node, t->comm) ? REASON_PROGRAM : t->confined,
 	    .cpu_us = m->home_cpu_us + t->away_cpu_us,
 	    .rss = t->host[0] ? measure_size_away(t) : m->private_bytes,
 	    .lost_us = m->lost_us,
@@ -402,7 +401,7 @@ void measure_counts_came(struct node *n, struct wire_list processes)
 
 static void report_sample(struct node *n, struct tracked *t, void *question)
 {
-	const struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	const struct sample_proc *p = sampler_find(n->sampler, t->pid);
 	bool has_run = p && (!p->slept || !t->measured.keys[0]);
 	struct question *q = question;
 	struct policy_event ev;
@@ -431,4 +430,41 @@ void measure_second(struct node *n)
 
 	tracked_each(n, report_sample, &q);
 	ask_launcher(n, &q);
+}
+
+uint64_t measure_size_now(const struct tracked *t)
+{
+	if (t->host[0])
+		return t->shepherd ? t->shepherd->rss : 0;
+	/* Not the last sample: a program may have grown since, and the target must know. */
+	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
+}
+
+static uint32_t own_speed(const struct node *n)
+{
+	return n->settings.node_speed ? n->settings.node_speed : n->speed ? n->speed : POLICY_SPEED_STANDARD;
+}
+
+void measure_config(const struct node *n, struct policy_config *c)
+{
+	*c = (struct policy_config){.port = n->port,
+				    .incarnation = n->incarnation,
+				    .seed = random_id(),
+				    .cpus_milli = n->sampler->capacity_milli ? n->sampler->capacity_milli : 1000,
+				    .logical_milli = n->sampler->cpus_milli,
+				    .speed = own_speed(n),
+				    .mem_total = n->sampler->mem_total,
+				    .mem_free = n->sampler->mem_free};
+	c->params = n->settings.policy;
+	(void)snprintf(c->name, sizeof(c->name), "%s", n->name);
+	(void)snprintf(c->address, sizeof(c->address), "%s", n->address);
+	(void)snprintf(c->version, sizeof(c->version), "%s", GODWIT_VERSION);
+}
+
+void policy_reconfigure(struct node *n)
+{
+	struct policy_event ev = {.type = POLICY_EV_CONFIG, .now_ns = clock_mono_ns()};
+
+	measure_config(n, &ev.config);
+	(void)policy_event(n, &ev, nullptr);
 }

@@ -16,16 +16,13 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/threads.h"
-#include "node/host/admission.h"
-#include "node/host/direct.h"
-#include "node/move/helpers.h"
 #include "node/core/json.h"
-#include "node/move/moves.h"
-#include "node/report/lifecycle.h"
 #include "node/core/node.h"
+#include "node/core/planner.h"
+#include "helpers.h"
 #include "processes.h"
-#include "node/balance/start_queue.h"
-#include "node/balance/policy.h"
+#include "sample.h"
+#include "shepherd_settings.h"
 #include "usage.h"
 
 #define ANCESTORS_MOST 32 /* that were all born since the last sample */
@@ -82,10 +79,11 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 			      .ruid = (uid_t)-1,
 			      .suid = (uid_t)-1,
 			      .node = n,
-			      .away_cpu_us = lifecycle_away_us(n, pid, start_time),
+
 			      .arrived_ns = clock_mono_ns()};
 	tracked_read_user(t);
 	(void)snprintf(t->comm, sizeof(t->comm), "%.15s", comm);
+	n->hooks->process_added(t);
 	*b = t;
 	return t;
 }
@@ -98,8 +96,7 @@ static void tracked_free(struct tracked *t)
 	for (p = bucket_of(t->node, t->pid); *p != t; p = &(*p)->next)
 		;
 	*p = t->next;
-	moves_process_gone(t);
-	start_queue_forget(t);
+	t->node->hooks->process_removed(t);
 	policy_process_gone(t);
 	free(t->say);
 	free(t->call_counts.v);
@@ -114,7 +111,7 @@ int process_read_named(const struct node *n, pid_t pid, struct proc_stat *ret, s
 {
 	if (pid <= 0 || proc_read_stat(pid, ret) < 0)
 		return err_reason(e, REASON_NO_SUCH_PROCESS, -ESRCH, "there is no process %d on this node%s", pid,
-				  sampler_hides(&n->sampler));
+				  sampler_hides(n->sampler));
 	pid = ret->num_threads > 1 ? thread_process(pid) : pid;
 	return pid == ret->pid
 		   ? 0
@@ -166,6 +163,35 @@ bool tracked_has_host(const struct tracked *t)
 	return t->host[0] && !tracked_on_disk(t);
 }
 
+bool pause_is_on(const struct tracked *t)
+{
+	return !t->host[0] && clock_mono_ns() < t->pause.until_ns;
+}
+
+void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret)
+{
+	*ret = (struct policy_id){.pid = t->pid, .start_time = t->start_time};
+}
+
+void policy_process_gone(struct tracked *t)
+{
+	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
+
+	policy_process_id(t->node, t, &ev.id);
+	(void)policy_event(t->node, &ev, nullptr);
+}
+
+int policy_register(struct tracked *t, enum policy_wait wait)
+{
+	struct policy_event ev = {.type = POLICY_EV_JOB, .now_ns = clock_mono_ns(), .job = t->request};
+
+	ev.job.pid = t->pid;
+	ev.job.start_time = t->start_time;
+	ev.job.uid = t->ruid;
+	ev.job.wait = wait;
+	return policy_event(t->node, &ev, nullptr);
+}
+
 /* ---- how they want to be treated ----------------------------------------------------------------------------- */
 
 static const char *const treat_words[] = {"auto", "cpu", "io", "alone"};
@@ -188,55 +214,16 @@ int treat_find(const char *word, enum process_treat *ret)
 	return -ENOENT;
 }
 
+bool program_must_stay(const struct node *n, const char *comm)
+{
+	return words_match_program(&n->settings.programs_stay, comm);
+}
+
 enum process_treat tracked_treat(const struct tracked *t)
 {
-	if (admission_keeps(t->node, t->comm) || (t->protection.options & RUN_SPILL))
+	if (program_must_stay(t->node, t->comm) || (t->protection.options & RUN_SPILL))
 		return TREAT_ALONE;
 	return t->family || t->treat == TREAT_IO ? t->treat : TREAT_ALONE;
-}
-
-static void tell_protection(struct tracked *t)
-{
-	const struct settings *set = &t->node->settings;
-	struct wire_helper_checkpoints m = {.percent = t->protection.has_share ? t->protection.percent
-									       : (uint8_t)set->node_checkpoints,
-					    .options = t->protection.options,
-					    .asks = true,
-					    .paid_ns = t->paid_ns,
-					    .directory = wire_str(set->node_checkpoint_directory.text),
-					    .out_device = t->protection.outputs[0],
-					    .out_inode = t->protection.outputs[1],
-					    .err_device = t->protection.outputs[2],
-					    .err_inode = t->protection.outputs[3]};
-	struct safety *s = &t->shepherd->safety;
-	char told[sizeof(s->told)];
-
-	(void)snprintf(told, sizeof(told), "%u %u %ju %ju %s", m.percent, m.options, (uintmax_t)m.out_inode,
-		       (uintmax_t)m.err_inode, set->node_checkpoint_directory.text);
-	if (strcmp(told, s->told) != 0 &&
-	    helper_send(t->shepherd, NODE_FRAME(t->node, helper_checkpoints, &m), safety_notifier(t)) == 0)
-		memcpy(s->told, told, sizeof(told));
-}
-
-/* The shepherd says it to the host, and once more to each host that comes after. */
-void tracked_tell_shepherd(struct tracked *t)
-{
-	struct helper *h = t->shepherd;
-	struct wire_helper_settings m = {.treat = (uint8_t)tracked_treat(t),
-					 .patience = t->patience ? t->patience : t->node->settings.node_patience,
-					 .lend = t->node->settings.files_lend};
-	const struct buf *frame;
-
-	if (!h)
-		return;
-	tell_protection(t);
-	direct_fill_settings(t->node, &m);
-	frame = NODE_FRAME(t->node, helper_settings, &m);
-	if (!frame || (frame->len == h->settings.len && !memcmp(buf_head(frame), buf_head(&h->settings), frame->len)))
-		return;
-	buf_clear(&h->settings);
-	if (helper_send(h, frame, -1) == 0 && buf_append(&h->settings, buf_head(frame), frame->len) == 0)
-		h->patience = m.patience;
 }
 
 /* ---- once a second ------------------------------------------------------------------------------------------ */
@@ -260,7 +247,7 @@ static bool passes_family(const struct tracked *above, const struct tracked *chi
 
 void family_leave(struct tracked *t)
 {
-	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct sample_proc *p = sampler_find(t->node->sampler, t->pid);
 
 	if (p)
 		p->family = 0;
@@ -350,7 +337,7 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 
 	if (p->family || p->kernel || p->godwit || p->ppid <= 1)
 		return false;
-	parent = sampler_find(&n->sampler, p->ppid);
+	parent = sampler_find(n->sampler, p->ppid);
 	if (!parent || !parent->family)
 		return false;
 	t = tracked_find(n, p->pid);
@@ -373,7 +360,7 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 /* Its parent has ended, and init or a subreaper of another session has it now. */
 static bool is_orphan(struct node *n, const struct sample_proc *p)
 {
-	const struct sample_proc *parent = sampler_find(&n->sampler, p->ppid);
+	const struct sample_proc *parent = sampler_find(n->sampler, p->ppid);
 
 	return p->ppid == 1 || (parent && parent->session != p->session);
 }
@@ -427,7 +414,7 @@ void tracked_comm(const struct tracked *t, char ret[static 16])
 
 bool tracked_ended_unseen(const struct tracked *t)
 {
-	return !t->host[0] && !t->shepherd && !sampler_find(&t->node->sampler, t->pid) && kill(t->pid, 0) < 0 &&
+	return !t->host[0] && !t->shepherd && !sampler_find(t->node->sampler, t->pid) && kill(t->pid, 0) < 0 &&
 	       errno == ESRCH;
 }
 
@@ -462,7 +449,7 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 		now.sent = t->shepherd->bytes_in;
 		now.received = t->shepherd->bytes_out;
 	}
-	usage_add(&t->usage, &now, n->sampler.last_ns);
+	usage_add(&t->usage, &now, n->sampler->last_ns);
 	if (t->family && t->ruid == 0) /* it may become another user without another program */
 		tracked_read_user(t);
 	if (strcmp(t->comm, p->comm) != 0)
@@ -472,7 +459,7 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 /* Ends the record of a process that has gone, and refreshes those that are there. */
 static void refresh_process(struct node *n, struct tracked *t, void *arg)
 {
-	struct sample_proc *p = sampler_find(&n->sampler, t->pid);
+	struct sample_proc *p = sampler_find(n->sampler, t->pid);
 
 	/* Somebody has asked about it, and no more. */
 	if (!t->family && !t->shepherd && !t->move && !t->moves && !t->say && t->treat == TREAT_AUTO &&
@@ -493,7 +480,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 	if (t->host[0] && t->shepherd && t->shepherd->fate < HELPER_END_DONE)
 		return;
 	/* A process that was registered since the sample is not in it yet. */
-	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler.last_ns)
+	if (!p && kill(t->pid, 0) == 0 && t->arrived_ns > n->sampler->last_ns)
 		return;
 	n->families_dirty |= t->family != 0;
 	tracked_free(t);
@@ -504,17 +491,17 @@ void families_step(struct node *n)
 	bool changed;
 	size_t i;
 
-	for (i = 0; i < n->sampler.n_procs; i++) /* while a leader that has just ended is still known */
-		adopt_orphan(n, &n->sampler.procs[i]);
+	for (i = 0; i < n->sampler->n_procs; i++) /* while a leader that has just ended is still known */
+		adopt_orphan(n, &n->sampler->procs[i]);
 	tracked_each(n, refresh_process, nullptr);
 	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
 	do {
 		changed = false;
-		for (i = 0; i < n->sampler.n_procs; i++)
-			changed |= inherit_family(n, &n->sampler.procs[i]);
+		for (i = 0; i < n->sampler->n_procs; i++)
+			changed |= inherit_family(n, &n->sampler->procs[i]);
 	} while (changed);
-	for (i = 0; i < n->sampler.n_procs; i++)
-		adopt_marked(n, &n->sampler.procs[i]);
+	for (i = 0; i < n->sampler->n_procs; i++)
+		adopt_marked(n, &n->sampler->procs[i]);
 	families_save(n);
 }
 
@@ -522,7 +509,7 @@ void families_step(struct node *n)
 
 void families_register(struct tracked *t, enum process_treat treat)
 {
-	struct sample_proc *p = sampler_find(&t->node->sampler, t->pid);
+	struct sample_proc *p = sampler_find(t->node->sampler, t->pid);
 	struct tracked *leader = tracked_find(t->node, getpgid(t->pid));
 	char comm[sizeof(t->comm)];
 
@@ -530,7 +517,7 @@ void families_register(struct tracked *t, enum process_treat treat)
 	memcpy(t->comm, comm, sizeof(comm));
 	if (leader && leader != t)
 		leader->shares_group = true;
-	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler.tick_hz);
+	t->registered = clock_boot_ns() / (NSEC_PER_SEC / (uint64_t)t->node->sampler->tick_hz);
 	t->family = t->pid;
 	t->automatic = (struct automatic){0};
 	t->treat = treat;

@@ -9,8 +9,6 @@
 #include "policy/policy.h"
 #include "wire/wire.h"
 #include "node/core/config.h"
-#include "node/move/homecoming.h"
-#include "accounts.h"
 #include "automatic.h"
 #include "call_counts.h"
 #include "job.h"
@@ -37,6 +35,23 @@ struct pause_order {
 	uint64_t until_ns; /* 0: there is no order */
 	uint64_t launched_ns; /* when a shepherd was requested for it; 0: none is awaited */
 	bool may_relaunch; /* A shepherd that ends is replaced at once, but only once for each pause_begin(). */
+};
+
+struct homecoming { /* of one process, for its present stay */
+	uint64_t left_bytes; /* its size at its last offer */
+	bool is_expected; /* the planner has reserved its memory at home */
+	bool is_judged; /* the planner is being asked about it */
+	bool is_needed; /* the guest waits for room at home, and cannot do without */
+	bool refused; /* its shepherd was told that there is no room */
+	bool awaited; /* its shepherd waits for the end of a move to another node */
+	uint64_t no_disk_ns; /* when it could not be frozen, */
+	char no_disk[160]; /* and why */
+	bool told; /* its owner has heard that it has no place */
+};
+
+struct charged { /* of one process */
+	uint64_t home_us; /* so much of its CPU time at home is in the account */
+	char host[NODE_NAME_MAX + 1]; /* its last one, whose last figures come after the process */
 };
 
 enum frozen_until { UNTIL_ROOM, UNTIL_MOVED = 2 }; /* families.json has these numbers */
@@ -126,7 +141,6 @@ const char *treat_word(enum process_treat treat);
 [[nodiscard]] int treat_find(const char *word, enum process_treat *ret); /* -ENOENT */
 /* How its host is to treat it: one that moves by hand only is left alone. */
 enum process_treat tracked_treat(const struct tracked *t);
-void tracked_tell_shepherd(struct tracked *t); /* the settings that it lacks, if there is one */
 void tracked_read_user(struct tracked *t); /* anew: it may have changed */
 void tracked_other_program(struct tracked *t); /* it has executed one: nothing is known of that yet */
 void families_load(struct node *n); /* after a restart */
@@ -138,5 +152,16 @@ void families_free(struct node *n);
 bool tracked_on_disk(const struct tracked *t);
 bool tracked_has_host(const struct tracked *t); /* it is neither at home nor on disk */
 const char *tracked_place(const struct node *n, const struct tracked *t); /* node name where it computes */
+/* Returns true while an order stands, also that of an earlier daemon. The process may run all the same: for a signal
+ * that asks it to end, or because a debugger traces it. */
+bool pause_is_on(const struct tracked *t);
+/* Returns true if the configuration keeps programs of this name from being moved automatically. */
+bool program_must_stay(const struct node *n, const char *comm);
+
+void policy_process_id(const struct node *n, const struct tracked *t, struct policy_id *ret);
+/* Has the planner forget the process, until it is reported again. */
+void policy_process_gone(struct tracked *t);
+/* Reports t->request as POLICY_EV_JOB. */
+int policy_register(struct tracked *t, enum policy_wait wait);
 
 #endif

@@ -10,7 +10,7 @@
 #include <string.h>
 #include "base/file.h"
 #include "base/log.h"
-#include "node/move/helpers.h"
+#include "helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
 #include "tty_notice.h"

@@ -10,7 +10,6 @@
 #include "base/cpu_features.h"
 #include "doctor.h"
 #include "finding.h"
-#include "node/api/methods.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/core/random.h"

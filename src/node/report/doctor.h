@@ -12,12 +12,6 @@ struct peer;
 struct request;
 struct wire_peer_refuse;
 
-struct doctor_offer { /* the dry run that another node was asked for */
-	uint64_t sent_ns;
-	uint64_t mig; /* 0: no answer is awaited */
-	char misfit[ERR_TEXT_MAX]; /* what it has against this node's CPU */
-};
-
 void doctor_start(struct request *req);
 /* PEER_ACCEPT and PEER_REFUSE. False: it answers another offer. */
 bool doctor_accepted(struct peer *p, uint64_t mig);

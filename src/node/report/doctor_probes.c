@@ -32,10 +32,11 @@
 #include "doctor.h"
 #include "node/core/config.h"
 #include "finding.h"
-#include "node/host/guest_memory.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
+#include "node/process/sample.h"
+#include "node/host/guest_memory.h"
 #include "trial.h"
 
 #define PIDS 4194304 /* what systemd sets; include/linux/threads.h, PID_MAX_LIMIT */
@@ -189,7 +190,7 @@ static void probe_limits(struct node *n, struct finding *f)
 	struct rlimit rl = {0, 0};
 
 	(void)getrlimit(RLIMIT_NOFILE, &rl);
-	if (!n->sampler.mem_total)
+	if (!n->sampler->mem_total)
 		set_finding(f, FAIL, "mount /proc without subset=pid",
 			    "/proc/meminfo cannot be read: this node has no room for guests");
 	else if (rl.rlim_cur < 1024)
@@ -197,7 +198,7 @@ static void probe_limits(struct node *n, struct finding *f)
 			    (unsigned long long)rl.rlim_cur);
 	else
 		set_finding(f, OK, "", "%.2f processors, %llu MiB of memory, %llu open files",
-			    n->sampler.cpus_milli / 1000.0, (unsigned long long)n->sampler.mem_total >> 20,
+			    n->sampler->cpus_milli / 1000.0, (unsigned long long)n->sampler->mem_total >> 20,
 			    (unsigned long long)rl.rlim_cur);
 }
 
@@ -258,7 +259,7 @@ static void probe_pids(struct node *n, struct finding *f)
 
 static void probe_proc(struct node *n, struct finding *f)
 {
-	if (n->sampler.hidden)
+	if (n->sampler->hidden)
 		set_finding(
 		    f, WARN, "mount /proc with gid=GROUP, add godwitd's user to that group, and restart godwitd",
 		    "/proc hides the processes of others (hidepid): none of them can move, and the load is only "
@@ -377,7 +378,7 @@ static void probe_memory(struct node *n, struct finding *f)
 			    "guests use %llu MiB; the control group %s (version %d) holds them below %llu MiB",
 			    (unsigned long long)n->room->used >> 20, n->room->dir, n->room->v2 ? 2 : 1,
 			    (unsigned long long)n->room->bound >> 20);
-	else if (n->sampler.hidden && !n->room->dir[0])
+	else if (n->sampler->hidden && !n->room->dir[0])
 		set_finding(
 		    f, WARN, "let godwitd see all processes",
 		    "guests that use up the memory are sent home, but no control group holds one that is faster, "
@@ -436,14 +437,14 @@ static void probe_hosting(struct node *n, struct finding *f)
 
 static void probe_paging(struct node *n, struct finding *f)
 {
-	if (n->sampler.no_pressure)
+	if (n->sampler->no_pressure)
 		set_finding(
 		    f, WARN, "boot a kernel with CONFIG_PSI, with psi=1, or use control groups of version 2",
 		    "nothing tells how long processes wait for memory: shortage is seen by free memory and page "
 		    "faults");
 	else
 		set_finding(f, OK, "", "processes waited for memory for %u.%u %% of the last second",
-			    n->sampler.stalled_milli / 10, n->sampler.stalled_milli % 10);
+			    n->sampler->stalled_milli / 10, n->sampler->stalled_milli % 10);
 }
 
 static void probe_leases(struct node *n, struct finding *f)

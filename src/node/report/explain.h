@@ -22,8 +22,6 @@ bool explain_is_too_wide(const struct node *n, const struct tracked *t); /* its 
 bool explain_by_loads(const struct node *n, const struct tracked *t);
 void explain_guest(const struct node *n, const struct helper *h, json_t *row);
 void explain_second(struct node *n); /* after each sample */
-/* The sentence of a reason of the policy, with the numbers that count. */
-void explain_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap);
 /* How fast the process would be on `to`, times its speed on `from`, where it is; 0: not known. */
 double explain_gain(const struct node *n, const struct tracked *t, const char *from, const char *to);
 

@@ -23,13 +23,15 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "node/core/config.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "hook.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
 #include "node/process/processes.h"
 #include "node/process/tty_notice.h"
 #include "node/core/users.h"
+#include "node/process/sample.h"
+#include "accounts.h"
 
 #define DAY_US (24 * 3600 * 1000000ULL)
 #define STEP_US 1000000 /* less may be a delay between two readings of clocks */
@@ -198,7 +200,7 @@ static void name_it(struct life *l)
 static void account_usage(struct life *l)
 {
 	const struct tracked *t = tracked_find(l->node, l->pid);
-	const struct sample_proc *p = sampler_find(&l->node->sampler, l->pid);
+	const struct sample_proc *p = sampler_find(l->node->sampler, l->pid);
 	uint64_t home = p && p->start_time == l->start ? p->cpu_us : 0;
 	struct proc_stat st;
 

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "syscalls/syscalls.h"
-#include "node/move/helpers.h"
-#include "node/api/methods.h"
+#include "node/process/helpers.h"
 #include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"

@@ -15,6 +15,7 @@ struct helper;
 struct loop_watch;
 struct move_result;
 struct node;
+struct request;
 
 struct metrics { /* since the daemon's start */
 	uint64_t freezes[METRICS_BUCKETS]; /* moves that stood still for at most so long, each counted once */
@@ -32,5 +33,6 @@ char *metrics_text(const struct node *n); /* the caller's; nullptr: out of memor
  * logged. */
 void metrics_open(struct node *n);
 void metrics_close(struct node *n);
+void method_metrics(struct request *req);
 
 #endif

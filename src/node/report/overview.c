@@ -20,16 +20,16 @@
 #include "summary.h"
 #include "overview.h"
 #include "node/core/config.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
 #include "lifecycle.h"
-#include "node/process/looks.h"
-#include "node/api/methods.h"
+#include "dry_runs.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
 #include "node/process/processes.h"
 #include "node/cluster/questions.h"
 #include "node/core/users.h"
+#include "rows.h"
 
 #define WAIT_NS (700 * NSEC_PER_MSEC)
 #define ANSWER_NS (5 * NSEC_PER_SEC) /* until a question is given up, and asked again */
@@ -95,7 +95,7 @@ static void add_tracked(struct node *n, struct tracked *t, void *arg)
 
 	if ((own || g->seer->all) && (t->family || t->shepherd || t->move || t->moves || t->treat != TREAT_AUTO) &&
 	    !tracked_ended_unseen(t))
-		add_process_row(g, method_tracked(n, t), own);
+		add_process_row(g, row_of_process(n, t), own);
 }
 
 static json_t *own_processes(struct node *n, const struct seer *seer)
@@ -108,7 +108,7 @@ static json_t *own_processes(struct node *n, const struct seer *seer)
 		bool own = !strcmp(h->user, seer->user);
 
 		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && (own || seer->all))
-			add_process_row(&g, method_guest(n, h), own);
+			add_process_row(&g, row_of_guest(n, h), own);
 	}
 	return g.list;
 }
@@ -210,7 +210,7 @@ json_t *overview_told(struct node *n, const json_t *params, struct err *e)
 	if (r < 0 || user.uid != seer.uid)
 		seer.uid = (uid_t)-1;
 	list = own_processes(n, &seer);
-	(void)looks_begin(n, seer.uid, seer.all); /* for the next round */
+	(void)dry_runs_start(n, seer.uid, seer.all); /* for the next round */
 	left_out = json_shorten(list, BYTES_MAX);
 	return json_pack("{s:s, s:I, s:o, s:o, s:o}", "node", n->name, "left_out", (json_int_t)left_out, "event",
 			 last_event(n, &seer), "lately", recent_events(n, &seer), "processes", list);
@@ -434,7 +434,7 @@ static void make_reply(struct view *v)
 	struct node *n = v->node;
 	clock_t began = clock(); /* of the processor: that others are busy makes no view last longer */
 	uint64_t cost_ns;
-	json_t *own = own_processes(n, &v->seer), *nodes = nodes_json(n), *missing = missing_json(v, nodes);
+	json_t *own = own_processes(n, &v->seer), *nodes = rows_of_nodes(n), *missing = missing_json(v, nodes);
 	struct merge m = {.view = v, .guests = json_object(), .homes = json_object(), .all = json_array()};
 	size_t left_out;
 
@@ -640,7 +640,7 @@ void method_cluster(struct request *req)
 		req_refuse_err(req, &e);
 		return;
 	}
-	if (looks_begin(n, req->uid, all) && request_put_off(req, method_cluster))
+	if (dry_runs_start(n, req->uid, all) && request_put_off(req, method_cluster))
 		return;
 	v = view_get(n, req->uid, all);
 	if (!v || v->n_waiting == ARRAY_SIZE(v->waiting)) {

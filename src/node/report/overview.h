@@ -8,6 +8,7 @@
 #include "base/err.h"
 
 struct node;
+struct request;
 
 struct seer { /* who looks */
 	uid_t uid;
@@ -18,5 +19,6 @@ struct seer { /* who looks */
 json_t *overview_told(struct node *n, const json_t *params, struct err *e); /* answers the question "processes" */
 void overview_second(struct node *n);
 void overview_free(struct node *n);
+void method_cluster(struct request *req);
 
 #endif

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 #include "node/host/guest_memory.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/launcher.h"
 #include "node/core/node.h"
 #include "node/core/random.h"

@@ -7,7 +7,7 @@
 #include <time.h>
 #include <cmocka.h>
 #include "base/clock.h"
-#include "node/balance/speed.h"
+#include "node/core/speed.h"
 
 static void units_and_bounds(void **state)
 {

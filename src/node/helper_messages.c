@@ -5,6 +5,9 @@
  * messages.def allows is cut off. Must not: take the word of a process that is neither root's nor was started by the
  * launcher.
  */
+#include "helper_messages.h"
+
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -22,37 +25,36 @@
 #include "wire/channel.h"
 #include "node/host/evict.h"
 #include "node/host/guest_memory.h"
-#include "node/core/control.h"
-#include "helpers.h"
-#include "node/process/job_limits.h"
+#include "node/process/helpers.h"
+#include "node/move/job_limits.h"
 #include "node/core/json.h"
 #include "node/report/lifecycle.h"
 #include "node/report/metrics.h"
-#include "move_requests.h"
+#include "node/host/move_requests.h"
 #include "node/cluster/members.h"
-#include "moves.h"
-#include "pause.h"
+#include "node/move/moves.h"
+#include "node/move/pause.h"
 #include "node/host/direct.h"
 #include "node/core/node.h"
 #include "node/host/offers.h"
 #include "node/balance/policy.h"
+#include "node/core/planner.h"
+#include "node/move/homecoming.h"
 #include "node/process/processes.h"
-#include "relink.h"
-#include "roster.h"
+#include "node/move/relink.h"
+#include "node/move/roster.h"
+#include "node/move/safety.h"
+#include "node/move/spilling.h"
+#include "node/process/shepherd_settings.h"
+#include "node/process/sample.h"
+#include "node/report/accounts.h"
+#include "node/report/traces.h"
+#include "node/report/trial.h"
 
 #define HELLO_NS (3 * NSEC_PER_SEC)
 #define HELPERS_MAX 8192
 #define MESSAGE_MAX (64 * 1024)
 #define CALL_US_MAX (60U * 1000 * 1000)
-
-struct trace {
-	struct trace *next;
-	struct helper *helper;
-	struct request *req;
-	bool all;
-};
-
-static void trace_end(struct trace *t, unsigned reason, const char *sentence);
 
 static void helper_free(struct helper *h)
 {
@@ -63,6 +65,7 @@ static void helper_free(struct helper *h)
 	*p = h->next;
 	loop_remove(h->watch);
 	loop_remove(h->deadline);
+	shepherd_release_notifier(h);
 	safety_end(h);
 	(void)close(h->fd);
 	free(h->counts);
@@ -73,18 +76,13 @@ static void helper_free(struct helper *h)
 	free(h);
 }
 
-static bool has_guest(const struct helper *h, pid_t pid, pid_t ppid)
-{
-	return h->guest ? h->guest == pid : h->os_pid == ppid;
-}
-
 /* A guest outlives its agent by some milliseconds. A sample in those would tell other nodes of its load for seconds. */
 static void note_guest_dying(const struct helper *h)
 {
-	struct sampler *s = &h->node->sampler;
+	struct sampler *s = h->node->sampler;
 
 	for (size_t i = 0; i < s->n_procs; i++)
-		s->procs[i].dying |= has_guest(h, s->procs[i].pid, s->procs[i].ppid);
+		s->procs[i].dying |= helper_is_agent_of(h, s->procs[i].pid, s->procs[i].ppid);
 }
 
 /* The connection has ended: with it the helper, as far as anybody can tell. */
@@ -92,8 +90,7 @@ static void helper_lost(struct helper *h)
 {
 	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
 
-	while (h->traces)
-		trace_end(h->traces, REASON_NO_SUCH_PROCESS, "the process is not shepherded any more");
+	traces_end(h, REASON_NO_SUCH_PROCESS, "the process is not shepherded any more");
 	if (h->greeted && h->kind == HELPER_SHEPHERD) {
 		lifecycle_shepherd_gone(h);
 		moves_helper_lost(h);
@@ -113,158 +110,6 @@ static void helper_lost(struct helper *h)
 		offers_helper_lost(h);
 	}
 	helper_free(h);
-}
-
-struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid)
-{
-	struct helper *h;
-
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && h->pid == pid && !strcmp(h->home, home))
-			return h;
-	return nullptr;
-}
-
-struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid)
-{
-	struct helper *h;
-
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT && has_guest(h, pid, ppid))
-			return h;
-	return nullptr;
-}
-
-struct helper *helper_find_guest_here(const struct node *n, pid_t pid)
-{
-	struct proc_stat st;
-	struct helper *h = proc_read_stat(pid, &st) == 0 ? helper_find_guest(n, pid, st.ppid) : nullptr;
-
-	return h && h->arrived_ns ? h : nullptr;
-}
-
-struct helper *helper_find_forked(const struct node *n, uint64_t link_id)
-{
-	struct helper *h;
-
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->forked && h->kind == HELPER_AGENT && h->link_id == link_id)
-			return h;
-	return nullptr;
-}
-
-struct helper *helper_find_mig(const struct node *n, enum helper_kind kind, uint64_t mig)
-{
-	struct helper *h;
-
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == kind && h->mig == mig)
-			return h;
-	return nullptr;
-}
-
-struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_t os_pid)
-{
-	struct helper *h;
-
-	for (h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == kind && h->os_pid == os_pid)
-			return h;
-	return nullptr;
-}
-
-unsigned helpers_guests(const struct node *n)
-{
-	const struct helper *h;
-	unsigned k = 0;
-
-	for (h = n->helpers; h; h = h->next)
-		k += h->greeted && h->kind == HELPER_AGENT && h->arrived_ns;
-	return k;
-}
-
-int helper_send(struct helper *h, const struct buf *frame, int fd)
-{
-	ssize_t k;
-
-	if (!frame)
-		return -EMSGSIZE;
-	k = sock_send_fd(h->fd, buf_head(frame), frame->len, fd);
-	return k < 0 ? (int)k : 0;
-}
-
-void helpers_tell_agents(struct node *n, const struct buf *frame)
-{
-	for (struct helper *h = n->helpers; h; h = h->next)
-		if (h->greeted && h->kind == HELPER_AGENT)
-			(void)!helper_send(h, frame, -1);
-}
-
-/* ---- traces ----------------------------------------------------------------------------------------------------- */
-
-static void trace_order(struct helper *h)
-{
-	struct wire_helper_trace_on m = {.on = h->traces != nullptr};
-
-	for (const struct trace *t = h->traces; t; t = t->next)
-		m.on = t->all ? TRACE_SERVED : m.on;
-	(void)!helper_send(h, NODE_FRAME(h->node, helper_trace_on, &m), -1);
-}
-
-/* Takes it off its helper; the request is still to be answered. */
-static struct request *trace_take(struct trace *t)
-{
-	struct request *req = t->req;
-	struct trace **p;
-
-	for (p = &t->helper->traces; *p != t; p = &(*p)->next)
-		;
-	*p = t->next;
-	free(t);
-	req->gone = nullptr;
-	return req;
-}
-
-static void trace_end(struct trace *t, unsigned reason, const char *sentence)
-{
-	req_refuse(trace_take(t), reason, "%s", sentence);
-}
-
-static void trace_gone(struct request *req, void *arg)
-{
-	struct trace *t = arg;
-	struct helper *h = t->helper;
-
-	req_reply(trace_take(t), nullptr);
-	trace_order(h);
-}
-
-int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
-{
-	struct trace *t = calloc(1, sizeof(*t));
-
-	if (!t)
-		return err_set(e, -ENOMEM, "out of memory");
-	*t = (struct trace){.next = h->traces, .helper = h, .req = req, .all = all};
-	h->traces = t;
-	trace_order(h);
-	req->gone = trace_gone;
-	req->gone_arg = t;
-	return 0;
-}
-
-static void on_trace(struct helper *h, const struct wire_helper_trace *m)
-{
-	const char *served = m->by == SERVED_HOME ? "home" : m->by == SERVED_DIRECT ? "direct" : "kept";
-	struct trace *t;
-	char line[1001];
-
-	wire_str_copy(line, sizeof(line), m->line);
-	for (t = h->traces; t; t = t->next) {
-		if (m->by == SERVED_HOME || t->all)
-			req_continue(t->req, json_pack("{s:I, s:I, s:o, s:s}", "time_ns", (json_int_t)m->time_ns, "us",
-						       (json_int_t)m->us, "line", json_text(line), "served", served));
-	}
 }
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
@@ -325,7 +170,9 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	if (h->state == HELPER_AWAY)
 		h->arrived_ns = clock_mono_ns();
 	members_check_helper(h);
-	offers_helper_hello(h);
+	guest_memory_agent(h);
+	if (!trial_helper_hello(h))
+		offers_helper_hello(h);
 	return 0;
 }
 
@@ -434,7 +281,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
 		moves_place(t, m->host, REASON_NONE);
 		if (tracked_has_host(t))
-			job_limits_look(t);
+			job_limits_check(t);
 	}
 }
 
@@ -519,6 +366,12 @@ static void on_channels(struct helper *h, struct wire_helper_channels *m)
 	}
 }
 
+static void on_prepared(struct helper *h, const struct wire_helper_prepared *m)
+{
+	if (!trial_helper_prepared(h, m))
+		offers_helper_prepared(h, m);
+}
+
 static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
 
 /* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
@@ -552,7 +405,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		return -EPROTO;
 	if (type == WIRE_HELPER_PREPARED && h->kind == HELPER_AGENT &&
 	    wire_helper_prepared_decode(&m.prepared, body, len) == 0)
-		offers_helper_prepared(h, &m.prepared);
+		on_prepared(h, &m.prepared);
 	else if (type == WIRE_HELPER_MOVED && h->kind == HELPER_SHEPHERD &&
 		 wire_helper_moved_decode(&m.moved, body, len) == 0)
 		moves_helper_moved(h, &m.moved);
@@ -561,7 +414,7 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 	else if (type == WIRE_HELPER_ENDED && wire_helper_ended_decode(&m.ended, body, len) == 0)
 		on_ended(h, &m.ended);
 	else if (type == WIRE_HELPER_TRACE && wire_helper_trace_decode(&m.trace, body, len) == 0)
-		on_trace(h, &m.trace);
+		traces_report(h, &m.trace);
 	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
 		on_speed(h, &m.speed);
 	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
@@ -734,8 +587,7 @@ void helpers_close(struct node *n)
 
 		if (t && t->shepherd == n->helpers)
 			t->shepherd = nullptr;
-		while (n->helpers->traces)
-			trace_end(n->helpers->traces, REASON_NO_DAEMON, "the daemon ends");
+		traces_end(n->helpers, REASON_NO_DAEMON, "the daemon ends");
 		helper_free(n->helpers);
 	}
 	roster_close(n);

@@ -9,7 +9,7 @@
 #define GODWIT_NODE_LOOKUP_H
 
 #include <stdint.h>
-#include "node/cluster/address.h"
+#include "address.h"
 
 struct lookup;
 struct node;

@@ -10,16 +10,15 @@
 #include "node/host/admission.h"
 #include "node/core/config.h"
 #include "node/host/drain.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/json.h"
-#include "node/api/methods.h"
 #include "node/core/node.h"
-#include "nodeset.h"
+#include "node_set.h"
 #include "node/host/offers.h"
-#include "peer_calls.h"
-#include "peers.h"
+#include "node/cluster/peer_calls.h"
+#include "node/cluster/peers.h"
 #include "node/core/random.h"
-#include "node/core/state.h"
+#include "node/cluster/state.h"
 
 #define SET_NS (5 * NSEC_PER_SEC)
 
@@ -110,7 +109,7 @@ static json_t *answer_json(const struct answer *a)
 			 "left", json_text(a->left.text));
 }
 
-void nodeset_result(struct node *n, struct peer *p, const struct wire_peer_node_set_result *w)
+void node_set_answered(struct node *n, struct peer *p, const struct wire_peer_node_set_result *w)
 {
 	struct request *req = peer_calls_answered(n, p, w->id);
 	struct answer a = {.stay = w->stay, .blocked = w->blocked, .expelling = w->expelling};
@@ -129,7 +128,7 @@ void nodeset_result(struct node *n, struct peer *p, const struct wire_peer_node_
 }
 
 /* Nodes of a cluster trust each other; that it was an administrator who asked, the other daemon has seen to. */
-void nodeset_order(struct node *n, struct peer *p, const struct wire_peer_node_set *w)
+void node_set_ordered(struct node *n, struct peer *p, const struct wire_peer_node_set *w)
 {
 	struct wire_peer_node_set_result r = {.id = w->id};
 	const struct action *action;

@@ -10,13 +10,15 @@
 #include <string.h>
 #include "base/log.h"
 #include "node/core/config.h"
-#include "node/host/evict.h"
-#include "helpers.h"
+#include "evict.h"
+#include "node/process/helpers.h"
 #include "move_requests.h"
-#include "moves.h"
+#include "node/move/moves.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
-#include "node/balance/policy.h"
+#include "node/core/planner.h"
+#include "node/move/homecoming.h"
+#include "node/move/spilling.h"
 #include "node/process/processes.h"
 
 struct asked {

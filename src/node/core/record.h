@@ -14,5 +14,6 @@ void record_close(struct node *n);
 void record_start(struct node *n, const struct policy_limits *limits, const struct policy_config *config,
 		  uint64_t now_ns);
 void record_step(struct node *n, const struct policy_event *ev, int result, const struct policy_actions *act);
+void record_window(struct node *n, uint64_t now_ns, const struct policy_node **window, unsigned count, unsigned max);
 
 #endif

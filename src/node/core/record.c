@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "node/core/node.h"
+#include "node.h"
+#include "planner.h"
 #include "record.h"
-#include "policy.h"
 #include "policy/record.h"
 
 #define RECORD_MAX (64ULL << 20) /* days of a small cluster */
@@ -104,18 +104,14 @@ void record_step(struct node *n, const struct policy_event *ev, int result, cons
 		(void)fflush(n->recorder->f);
 }
 
-unsigned policy_freshest(struct node *n, const struct policy_node **window, unsigned max)
+void record_window(struct node *n, uint64_t now_ns, const struct policy_node **window, unsigned count, unsigned max)
 {
-	uint64_t now = clock_mono_ns();
-	unsigned k = policy_window(n->policy, now, window, max);
-
 	if (!n->recorder)
-		return k;
+		return;
 	n->recorder->record.kind = POLICY_RECORD_WINDOW;
-	n->recorder->record.event.now_ns = now;
+	n->recorder->record.event.now_ns = now_ns;
 	n->recorder->record.max = max;
-	n->recorder->record.n_window = (uint16_t)k;
-	n->recorder->record.window = policy_record_window(window, k);
+	n->recorder->record.n_window = (uint16_t)count;
+	n->recorder->record.window = policy_record_window(window, count);
 	append_record(n);
-	return k;
 }

@@ -13,10 +13,11 @@
 #include <errno.h>
 #include <sys/param.h>
 #include "base/file.h"
-#include "node/move/helpers.h"
-#include "node/move/move.h"
+#include "node/process/helpers.h"
+#include "move.h"
 #include "node/core/node.h"
-#include "processes.h"
+#include "node/process/processes.h"
+#include "node/process/sample.h"
 
 #define FEW (16ULL << 20) /* bytes that are not worth a look */
 
@@ -27,7 +28,7 @@ static uint64_t size_of(const struct node *n, const struct proc_stat *st)
 
 	if (t && t->host[0] && t->shepherd)
 		return t->shepherd->rss;
-	return st->rss_pages > 0 ? (uint64_t)(st->rss_pages * n->sampler.page_size) : 0;
+	return st->rss_pages > 0 ? (uint64_t)(st->rss_pages * n->sampler->page_size) : 0;
 }
 
 static uint64_t between(const struct node *n, const struct proc_stat *child, const struct proc_stat *parent)
@@ -94,13 +95,13 @@ int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e)
 	struct copies c = {0};
 	struct job job;
 
-	if (!bytes || (pressed && bytes < move_memory_bytes(t) / 2)) /* it frees more than it may cost */
+	if (!bytes || (pressed && bytes < measure_size_now(t) / 2)) /* it frees more than it may cost */
 		return 0;
 	job_find(&job, n->name, t->pid);
 	c.group = job.memory_group;
 	tracked_each(n, add_copy, &c);
-	sampler_memory(&n->sampler); /* the parent may just have loaded its data */
-	room = policy_room_for_copies(n->sampler.mem_free, c.of_all);
+	sampler_memory(n->sampler); /* the parent may just have loaded its data */
+	room = policy_room_for_copies(n->sampler->mem_free, c.of_all);
 	if (bytes > room)
 		return refuse(e, t, bytes, "its home", room);
 	room = policy_room_for_copies(job.memory, c.of_job);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/sock.h"
-#include "node.h"
+#include "node/core/node.h"
 
 #define LOOK_NS (20 * NSEC_PER_MSEC)
 #define ASK_SECONDS 10ULL /* less than a client waits */

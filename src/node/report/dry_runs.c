@@ -4,13 +4,13 @@
  * a better node. Without a look, a busy cluster would blame the loads for a process that can never leave.
  * Promise: at most BATCH looks a second, and none while nobody watches. Must not: stop or move a process.
  */
-#include "looks.h"
+#include "dry_runs.h"
 
 #include "node/core/launcher.h"
 #include "node/move/move.h"
 #include "node/core/node.h"
-#include "processes.h"
-#include "node/report/explain.h"
+#include "node/process/processes.h"
+#include "explain.h"
 
 #define BATCH 8
 #define WAIT_NS (700 * NSEC_PER_MSEC) /* for a batch */
@@ -35,7 +35,7 @@ static void looked(struct node *n, void *arg, const struct move_result *r)
 		tracked_note_confined(t, 0);
 }
 
-bool look_is_under_way(const struct tracked *t)
+bool dry_run_is_under_way(const struct tracked *t)
 {
 	return t && t->move && t->move->fn == looked;
 }
@@ -59,7 +59,7 @@ static void add_due(struct node *n, struct tracked *t, void *arg)
 		b->due[newest] = t;
 }
 
-bool looks_begin(struct node *n, uid_t uid, bool all)
+bool dry_runs_start(struct node *n, uid_t uid, bool all)
 {
 	struct batch b = {.uid = uid, .all = all, .now = clock_mono_ns()};
 

@@ -10,16 +10,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "node/cluster/absent.h"
-#include "node/cluster/address.h"
+#include "absent.h"
+#include "address.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "config.h"
-#include "json.h"
-#include "key_monitor.h"
-#include "node.h"
-#include "node/cluster/peers.h"
-#include "node/balance/speed.h"
+#include "node/core/config.h"
+#include "node/core/json.h"
+#include "node/core/key_monitor.h"
+#include "node/core/node.h"
+#include "peers.h"
+#include "node/core/speed.h"
 #include "state.h"
 
 #define CPU_MODEL_MAX 96

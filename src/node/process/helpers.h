@@ -9,18 +9,50 @@
 #include "base/err.h"
 #include "wire/wire.h"
 #include "node/core/config.h"
-#include "node/host/bounds.h"
-#include "node/process/measure.h"
-#include "relink.h"
-#include "safety.h"
-#include "spilling.h"
-#include "node/process/tty_notice.h"
+#include "node/core/settings.h"
+#include "measure.h"
+#include "tty_notice.h"
 
 struct eviction;
 struct loop_watch;
 struct node;
+struct proc_stat;
 struct request;
 struct trace;
+
+struct job_share { /* of the processors that a guest's job may use at home */
+	char name[17]; /* "": there is no such limit */
+	uint32_t cpu_milli;
+};
+
+/* The links that a shepherd may have; 0: none. */
+struct relink_links {
+	bool known; /* false: it may have any */
+	uint64_t ordered; /* of a move that it has not answered yet */
+	uint64_t present, previous; /* pages may still come from the previous host */
+};
+
+struct safety { /* a shepherd's */
+	char told[SETTINGS_TEXT_MAX + 60]; /* the settings that it has got */
+	bool has_notifier;
+	int notifier; /* an inotify instance, which all shepherds of that user share */
+	uid_t user;
+	bool known; /* else it has yet to speak */
+	bool safe;
+	uint64_t taken_ns, bytes, next_ns; /* as in HELPER_SAFETY */
+	char why[ERR_TEXT_MAX];
+	struct request *waits; /* for a checkpoint; nullptr: nobody does */
+	struct loop_watch *deadline;
+};
+
+struct spilling { /* a shepherd's, as in HELPER_SPILL */
+	uint64_t heard_ns; /* 0: its process does not spill */
+	uint64_t absent, stored;
+	uint64_t travelled, travelled_ns, per_s;
+	struct wire_keeper_state *keepers; /* owned */
+	size_t keepers_n;
+	uint64_t not_before_ns; /* no keeper gets more earlier */
+};
 
 struct helper_count {
 	uint16_t nr;
@@ -96,8 +128,6 @@ struct helper {
 	uint64_t relieve_ns; /* it was sent home for want of memory, or for a bound; 0: never */
 };
 
-[[nodiscard]] int helpers_open(struct node *n, struct err *e);
-void helpers_close(struct node *n);
 struct helper *helper_find_agent(const struct node *n, const char *home, int64_t pid);
 struct helper *helper_find_guest(const struct node *n, pid_t pid, pid_t ppid); /* the agent of this process */
 struct helper *helper_find_guest_here(const struct node *n, pid_t pid); /* the same for a number that top shows */
@@ -109,8 +139,12 @@ struct helper *helper_find_pid(const struct node *n, enum helper_kind kind, pid_
 [[nodiscard]] int helper_send(struct helper *h, const struct buf *frame, int fd);
 void helpers_tell_agents(struct node *n, const struct buf *frame);
 unsigned helpers_guests(const struct node *n); /* guests that run here */
-/* From now on req is answered with each forwarded call; all: also with those that the host serves. An error leaves req
- * to the caller. */
-[[nodiscard]] int helper_trace(struct helper *h, struct request *req, bool all, struct err *e);
+bool helper_is_agent_of(const struct helper *h, pid_t pid, pid_t ppid);
+/* Returns true for an agent whose guest has arrived. */
+bool helper_has_guest(const struct helper *h);
+/* Returns the pid and the stat of the agent's guest, or 0 if it has none. */
+pid_t helper_read_guest(const struct helper *h, struct proc_stat *ret);
+uint64_t helper_guest_bytes(const struct helper *h);
+uint64_t helpers_free_memory(const struct node *n, uint64_t within_ns);
 
 #endif

@@ -12,10 +12,11 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
-#include "node/balance/policy.h"
-#include "node/move/helpers.h"
+#include "node/process/helpers.h"
 #include "node/core/node.h"
 #include "node/cluster/peers.h"
+#include "node/core/planner.h"
+#include "node/process/sample.h"
 #include "shared_pages.h"
 
 #define AGAIN_NS (10 * NSEC_PER_SEC)
@@ -126,7 +127,7 @@ static uint64_t only_away(const struct tracked *t)
 	struct proc_stat st;
 
 	if (proc_read_stat(t->pid, &st) == 0 && st.rss_pages > 0)
-		here = (uint64_t)st.rss_pages * (uint64_t)t->node->sampler.page_size;
+		here = (uint64_t)st.rss_pages * (uint64_t)t->node->sampler->page_size;
 	here += shared_pages_with_parent(t);
 	return all > here ? all - here : 0;
 }
@@ -152,7 +153,7 @@ static uint64_t memory_away(const struct tracked *t, bool exact)
 	return s.bytes;
 }
 
-void job_limits_look(struct tracked *t)
+void job_limits_check(struct tracked *t)
 {
 	struct policy_event ev = {.type = POLICY_EV_GROUP, .now_ns = clock_mono_ns(), .group.pid = t->pid};
 
@@ -172,7 +173,7 @@ static void look_again(struct node *n, struct tracked *t, void *arg)
 {
 	if (tracked_has_host(t) && !t->move && (t->job.memory_group || t->job.name[0]) &&
 	    clock_mono_ns() - t->job_looked_ns > LOOK_NS)
-		job_limits_look(t);
+		job_limits_check(t);
 }
 
 void job_limits_second(struct node *n)

@@ -11,8 +11,9 @@
 #include "base/file.h"
 #include "node/core/json.h"
 #include "node/core/node.h"
-#include "processes.h"
-#include "node/report/explain.h"
+#include "node/process/processes.h"
+#include "node/process/sample.h"
+#include "explain.h"
 
 #define SHARES_MOST 256 /* that an account keeps apart; the time of further programs counts as unseen */
 #define STAYS_TOLD 5
@@ -89,7 +90,7 @@ void accounts_open(struct tracked *root)
 
 static void charge_home(struct node *n, struct tracked *t, void *arg)
 {
-	const struct sample_proc *p = t->family ? sampler_find(&n->sampler, t->pid) : nullptr;
+	const struct sample_proc *p = t->family ? sampler_find(n->sampler, t->pid) : nullptr;
 	struct account *a = p && p->cpu_us > t->charged.home_us ? *find(n, t->family) : nullptr;
 
 	if (!a)
@@ -179,7 +180,7 @@ static json_t *report_of(const struct node *n, struct account *a)
 			(void)json_object_set_new(used, a->hosts.v[i].name, json_integer((json_int_t)a->hosts.v[i].us));
 	}
 	return json_pack("{s:s, s:I, s:o, s:f, s:f, s:o}", "home", n->name, "cpu_us", (json_int_t)all_us, "used", used,
-			 "home_cpus", n->sampler.cpus_milli / 1000.0, "cluster_cpus", cluster_cpus(n), "stayed",
+			 "home_cpus", n->sampler->cpus_milli / 1000.0, "cluster_cpus", cluster_cpus(n), "stayed",
 			 stays_json(a, home_us));
 }
 

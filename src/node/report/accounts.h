@@ -9,15 +9,9 @@
 #include <jansson.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include "node/core/config.h"
 
 struct node;
 struct tracked;
-
-struct charged { /* of one process */
-	uint64_t home_us; /* so much of its CPU time at home is in the account */
-	char host[NODE_NAME_MAX + 1]; /* its last one, whose last figures come after the process */
-};
 
 /* For a root whose parent waits for it, and for nothing else. To repeat it does nothing. */
 void accounts_open(struct tracked *root);

@@ -16,7 +16,7 @@
 #include <sys/param.h>
 #include "base/clock.h"
 #include "base/file.h"
-#include "node/core/node.h"
+#include "node.h"
 #include "speed.h"
 
 #define PAUSE_MOST_S 3600
