@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * From a command line to a row of the table of verbs.
+ * Turns a command line into a row of the table of verbs, and runs that verb.
  * Promise: any argument list gives a result or one sentence, and a full disk or a closed pipe behind stdout is noticed.
  * Must not: run a verb or print, except in cli_main().
  */
@@ -13,8 +13,8 @@
 #include <string.h>
 
 #define WORD_MAX 32
-#define OWN_BASE 256 /* getopt values above all letters: this + index of an option, */
-#define COMMON_BASE 1000 /* or this + index of a common one */
+#define OWN_BASE 256 /* The getopt value of a verb's option is this plus its index, which is above all letters. */
+#define COMMON_BASE 1000 /* The getopt value of a common option is this plus its index. */
 
 unsigned cli_distance(const char *a, const char *b)
 {
@@ -44,7 +44,8 @@ unsigned cli_distance(const char *a, const char *b)
 	return d[n][m];
 }
 
-/* A word is near when at most two slips, and fewer than half of its letters, are wrong; or when it is the beginning. */
+/* A word is near a name if it begins the name, or if it has at most two typos and fewer than half of the letters are
+ * wrong. */
 static bool near(const char *word, const char *name, unsigned *best)
 {
 	unsigned d = cli_distance(word, name);
@@ -143,11 +144,12 @@ static void build_tables(const struct cli_verb *v, struct getopt_tables *t)
 			}
 		}
 	}
+	assert(l < ARRAY_SIZE(t->longs) && s < sizeof(t->shorts));
 	t->longs[l] = (struct option){0};
 	t->shorts[s] = '\0';
 }
 
-/* The getopt value of a letter: index of its option as build_tables() gives it. */
+/* Returns the getopt value that build_tables() gives to the option with this letter. */
 static int letter_value(const struct cli_verb *v, int letter)
 {
 	for (int i = 0; v->options && v->options[i].name; i++) {
@@ -161,7 +163,7 @@ static int letter_value(const struct cli_verb *v, int letter)
 	return -1;
 }
 
-/* Is the word an option of the list? ret_n: how many words that takes. */
+/* Returns true if the word is an option of the list, and in *ret_n how many words that option takes. */
 static bool is_option(const struct cli_option *list, const char *word, int *ret_n)
 {
 	for (; list && list->name; list++) {
@@ -177,14 +179,14 @@ static bool is_option(const struct cli_option *list, const char *word, int *ret_
 	return false;
 }
 
-/* How many words belong to a verb whose options end where those of another program begin. */
+/* Counts the words of a verb whose options end where those of another program begin. */
 static int own_words(const struct cli_verb *v, int argc, char **argv)
 {
 	int i = 1, n;
 
 	while (i < argc && (is_option(v->options, argv[i], &n) || is_option(cli_common_options, argv[i], &n)))
 		i += n;
-	if (i == argc - 1 && !strcmp(argv[i], "-h")) /* help is asked for here, too */
+	if (i == argc - 1 && !strcmp(argv[i], "-h")) /* A final -h asks for this verb's help. */
 		i++;
 	return i < argc ? i : argc;
 }
@@ -214,9 +216,9 @@ static int parse_options(struct cli *cx, int argc, char **argv, struct err *e)
 	cx->words = argv;
 	build_tables(v, &t);
 	opterr = 0;
-	optind = 0; /* glibc: begin anew */
+	optind = 0; /* This makes glibc start afresh. */
 	while ((c = getopt_long(argc, argv, t.shorts, t.longs, nullptr)) != -1) {
-		if (c == '?') { /* optopt is the letter; a long option is the word before the next one */
+		if (c == '?') { /* optopt is the letter, and a long option is the word before optind. */
 			char letter[] = {'-', (char)optopt, '\0'};
 
 			return unknown_option(v, optopt > ' ' && optopt < 127 ? letter : argv[optind - 1], e);
@@ -254,7 +256,7 @@ static int check_count(const struct cli *cx, struct err *e)
 	return 0;
 }
 
-/* Options before the verb. Returns the index of the verb, argc when there is none, -EINVAL. */
+/* Parses the options before the verb. Returns the verb's index, argc if there is none, or -EINVAL. */
 static int parse_global(struct cli *cx, int argc, char **argv, struct err *e)
 {
 	int i = 1;
@@ -285,7 +287,7 @@ int cli_parse(struct cli *ret, int argc, char **argv, struct err *e)
 	i = parse_global(ret, argc, argv, e);
 	if (i < 0)
 		return i;
-	if (ret->verb && !ret->help) /* --version */
+	if (ret->verb && !ret->help) /* The option was --version. */
 		return 0;
 	if (i >= argc) {
 		ret->verb = cli_find(cli_verbs, ret->help ? "help" : "status");

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Connections of shepherds and agents, and the figures that they report.
- * Promise: what they say rebuilds the daemon's tables after a restart; a helper that says something else than
- * messages.def allows is cut off. Must not: take the word of a process that is neither root's nor was started by the
- * launcher.
+ * Accepts the connections of shepherds and agents, and passes each message to the parts that it concerns.
+ * Promise: the helpers' messages rebuild the daemon's tables after a restart. A helper that sends what messages.def
+ * does not allow is cut off. Must not: trust a process that is neither root's nor was started by the launcher.
  */
 #include "helper_messages.h"
 
@@ -61,7 +60,8 @@ static void helper_free(struct helper *h)
 	struct helper **p;
 
 	for (p = &h->node->helpers; *p != h; p = &(*p)->next)
-		;
+		assert(*p);
+	assert(!h->traces);
 	*p = h->next;
 	loop_remove(h->watch);
 	loop_remove(h->deadline);
@@ -85,7 +85,7 @@ static void note_guest_dying(const struct helper *h)
 		s->procs[i].dying |= helper_is_agent_of(h, s->procs[i].pid, s->procs[i].ppid);
 }
 
-/* The connection has ended: with it the helper, as far as anybody can tell. */
+/* The connection has ended, which is taken to mean that the helper has. */
 static void helper_lost(struct helper *h)
 {
 	struct policy_event ev = {.type = POLICY_EV_PROCESS_GONE, .now_ns = clock_mono_ns()};
@@ -96,7 +96,7 @@ static void helper_lost(struct helper *h)
 		moves_helper_lost(h);
 		pause_shepherd_gone(h);
 	} else if (h->greeted) {
-		/* It left before the answer to our wish came: then this is the answer. */
+		/* The guest has left before its home answered the request to move it. */
 		if (h->evicting)
 			move_request_done(h->node, h, true, REASON_NONE);
 		if (h->arrived_ns) {
@@ -114,12 +114,26 @@ static void helper_lost(struct helper *h)
 
 /* ---- messages --------------------------------------------------------------------------------------------------- */
 
+/* Returns the process of a shepherd. An agent has none, nor has a shepherd whose process has gone. */
+static struct tracked *process_of(const struct helper *h)
+{
+	return h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
+}
+
+static const char *kind_name(const struct helper *h)
+{
+	return h->kind == HELPER_AGENT ? "agent" : "shepherd";
+}
+
 static void greet_shepherd(struct helper *h)
 {
 	struct node *n = h->node;
 	struct tracked *t = tracked_get(n, (pid_t)h->pid, nullptr);
+	bool is_other_process = t && h->start_time && t->start_time != h->start_time;
+	bool has_other_shepherd = t && t->shepherd && t->shepherd != h;
 
-	if (!t || (h->start_time && t->start_time != h->start_time) || (t->shepherd && t->shepherd != h)) {
+	assert(h->greeted && h->kind == HELPER_SHEPHERD);
+	if (!t || is_other_process || has_other_shepherd) {
 		log_warn("shepherd %d is for process %lld, which is not there or has another", h->os_pid,
 			 (long long)h->pid);
 		h->pid = 0;
@@ -160,8 +174,7 @@ static int on_hello(struct helper *h, const uint8_t *body, size_t len)
 	wire_str_copy(h->host, sizeof(h->host), m.host);
 	loop_remove(take_ptr(h->deadline));
 	roster_greeted(h);
-	log_debug("%s %d greets, process %lld", h->kind == HELPER_AGENT ? "agent" : "shepherd", h->os_pid,
-		  (long long)h->pid);
+	log_debug("%s %d greets, process %lld", kind_name(h), h->os_pid, (long long)h->pid);
 	if (h->kind == HELPER_SHEPHERD) {
 		greet_shepherd(h);
 		members_check_helper(h);
@@ -184,7 +197,7 @@ static void take_counts(struct helper *h, struct wire_list list)
 
 	if (!counts)
 		return;
-	while (wire_call_count_next(&list, &c)) /* counts the list down */
+	while (wire_call_count_next(&list, &c))
 		counts[k++] = (struct helper_count){
 		    .nr = c.nr, .forwarded = c.forwarded, .brought_home = c.brought_home};
 	free(h->counts);
@@ -213,31 +226,39 @@ static uint64_t forwarded_polls(const struct helper *h)
 	return n;
 }
 
+/* Returns how much a counter has grown since the helper's previous figures, or 0 if there were none. */
+static uint64_t growth(const struct helper *h, uint64_t before, uint64_t now)
+{
+	return h->figures_ns && now >= before ? now - before : 0;
+}
+
+static void update_rates(struct helper *h, const struct wire_helper_status *m, uint64_t now)
+{
+	uint64_t dt = now - h->figures_ns;
+
+	if (dt < NSEC_PER_SEC / 4)
+		return;
+	h->cpu_milli = (uint32_t)(growth(h, h->figures_cpu_us, m->cpu_us) * 1000000 / dt);
+	h->calls_per_s = (uint32_t)(growth(h, h->figures_calls, m->calls) * NSEC_PER_SEC / dt);
+	h->spin_milli = (uint32_t)MIN(growth(h, h->figures_spun_us, m->spin_us) * 1000000 / dt, 1000);
+	h->figures_spun_us = m->spin_us;
+	h->figures_calls = m->calls;
+	h->figures_ns = now;
+	h->figures_cpu_us = m->cpu_us;
+}
+
 static void on_status(struct helper *h, const struct wire_helper_status *m)
 {
-	uint64_t now = clock_mono_ns(), dt = now - h->figures_ns;
+	uint64_t now = clock_mono_ns();
 	struct away_totals totals = {.calls = m->calls, .bytes = m->bytes_in + m->bytes_out, .cost_us = m->cost_us};
-	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
+	struct tracked *t = process_of(h);
 
 	h->cost_us = m->cost_us;
 	take_served(h, m->served);
-	if (t && !h->figures_ns && h->state == HELPER_AWAY) /* it has used all that before this daemon began */
+	/* The process has used all that before this daemon started. */
+	if (t && !h->figures_ns && h->state == HELPER_AWAY)
 		t->usage = (struct usage){0};
-	if (dt >= NSEC_PER_SEC / 4) {
-		h->cpu_milli = h->figures_ns && m->cpu_us >= h->figures_cpu_us
-				   ? (uint32_t)((m->cpu_us - h->figures_cpu_us) * 1000000 / dt)
-				   : 0;
-		h->calls_per_s = h->figures_ns && m->calls >= h->figures_calls
-				     ? (uint32_t)((m->calls - h->figures_calls) * NSEC_PER_SEC / dt)
-				     : 0;
-		h->spin_milli = h->figures_ns && m->spin_us >= h->figures_spun_us
-				    ? (uint32_t)MIN((m->spin_us - h->figures_spun_us) * 1000000 / dt, 1000)
-				    : 0;
-		h->figures_spun_us = m->spin_us;
-		h->figures_calls = m->calls;
-		h->figures_ns = now;
-		h->figures_cpu_us = m->cpu_us;
-	}
+	update_rates(h, m, now);
 	h->cpu_us = m->cpu_us;
 	h->rss = m->rss;
 	h->calls = m->calls;
@@ -247,7 +268,7 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 	h->stopped = m->stopped;
 	if (h->kind == HELPER_AGENT) {
 		h->treat = m->treat < TREAT__MAX ? m->treat : TREAT_AUTO;
-		h->call_us = m->call_us < CALL_US_MAX ? (uint32_t)m->call_us : CALL_US_MAX;
+		h->call_us = (uint32_t)MIN(m->call_us, CALL_US_MAX);
 	}
 	take_counts(h, m->counts);
 	totals.polls = forwarded_polls(h);
@@ -271,21 +292,22 @@ static void on_status(struct helper *h, const struct wire_helper_status *m)
 
 		offers_helper_status(h);
 		if (came && h->arrived_ns) {
-			roster_note(h); /* now with its guest's names */
+			roster_note(h); /* The roster now gets the guest's names. */
 			policy_tell_crowding(h);
 		}
 		if (h->arrived_ns && h->home_reason == REASON_SPILLS)
 			guest_memory_give_budget(h);
 		if (!came && h->figures_ns == now)
 			policy_guest_figures(h);
-	} else if (t && !t->move && m->state == HELPER_AWAY) { /* why it is at home, HELPER_ENDED says next */
+		/* For a process that is at home, HELPER_ENDED follows with the reason. */
+	} else if (t && !t->move && m->state == HELPER_AWAY) {
 		moves_place(t, m->host, REASON_NONE);
 		if (tracked_has_host(t))
 			job_limits_check(t);
 	}
 }
 
-/* What a shepherd says of a lost process names it first, which its owner has been told already. */
+/* Strips the name of the lost process from a shepherd's sentence, since its owner has been told that already. */
 static const char *why_lost(const char *sentence)
 {
 	static const char before[] = "ended by SIGKILL: ";
@@ -296,20 +318,19 @@ static const char *why_lost(const char *sentence)
 
 static void on_ended(struct helper *h, const struct wire_helper_ended *m)
 {
-	struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
+	struct tracked *t = process_of(h);
 	pid_t pid = h->pid ? (pid_t)h->pid : h->gone;
 	char sentence[ERR_TEXT_MAX];
 
 	wire_str_copy(sentence, sizeof(sentence), m->sentence);
-	if (m->process == HELPER_END_LOST && h->kind == HELPER_AGENT &&
-	    !h->arrived_ns) /* its home knows what follows */
+	/* The home of a guest that never arrived reports the failure. */
+	if (m->process == HELPER_END_LOST && h->kind == HELPER_AGENT && !h->arrived_ns)
 		log_line(h->home[0] ? LOG_INFO_ : LOG_DEBUG_, "process %lld of %s has not arrived: %s",
 			 (long long)h->pid, h->home, sentence);
 	else if (m->process == HELPER_END_LOST)
 		log_warn("process %lld was lost: %s", (long long)h->pid, sentence);
 	else
-		log_debug("%s of %lld ends: %s", h->kind == HELPER_AGENT ? "agent" : "shepherd", (long long)h->pid,
-			  sentence);
+		log_debug("%s of %lld ends: %s", kind_name(h), (long long)h->pid, sentence);
 	h->fate = m->process;
 	if (h->kind == HELPER_SHEPHERD && m->process == HELPER_END_LOST)
 		lifecycle_lost(h->node, pid, m->reason, why_lost(sentence));
@@ -337,7 +358,7 @@ static void on_writes_lost(struct helper *h, const struct wire_helper_writes_los
 static void on_speed(struct helper *h, const struct wire_helper_speed *m)
 {
 	struct policy_event ev = {.type = POLICY_EV_SPEED, .now_ns = clock_mono_ns(), .speed.mib = m->mib};
-	const struct tracked *t = h->kind == HELPER_SHEPHERD ? tracked_find(h->node, (pid_t)h->pid) : nullptr;
+	const struct tracked *t = process_of(h);
 
 	if (t || h->kind == HELPER_AGENT)
 		(void)snprintf(ev.speed.name, sizeof(ev.speed.name), "%s", t ? t->host : h->home);
@@ -372,30 +393,34 @@ static void on_prepared(struct helper *h, const struct wire_helper_prepared *m)
 		offers_helper_prepared(h, m);
 }
 
-static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd);
+static void on_moved(struct helper *h, const struct wire_helper_moved *m)
+{
+	moves_helper_moved(h, m);
+	pause_shepherd_moved(h);
+}
 
-/* Decodes a message and hands it on. An error ends the connection; -ESRCH: its process has gone, which is logged. */
+static void on_silence(struct helper *h, const struct wire_helper_silence *m)
+{
+	h->silent_since_ns = m->ms ? clock_mono_ns() - m->ms * NSEC_PER_MSEC : 0;
+}
+
+static int on_forked(struct helper *maker, const uint8_t *body, size_t len, int fd);
+
+#define ON(NAME, name, is_allowed, call)                                             \
+	case WIRE_HELPER_##NAME: {                                                   \
+		struct wire_helper_##name m;                                         \
+                                                                                     \
+		if (!(is_allowed) || wire_helper_##name##_decode(&m, body, len) < 0) \
+			return -EPROTO;                                              \
+		call;                                                                \
+		return 0;                                                            \
+	}
+
+/* Decodes a message and passes it on. An error ends the connection. -ESRCH means that the helper's process has gone,
+ * which is logged already. */
 static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body, size_t len, int fd)
 {
-	union {
-		struct wire_helper_prepared prepared;
-		struct wire_helper_moved moved;
-		struct wire_helper_status status;
-		struct wire_helper_ended ended;
-		struct wire_helper_trace trace;
-		struct wire_helper_forked forked;
-		struct wire_helper_opener opener;
-		struct wire_helper_speed speed;
-		struct wire_helper_silence silence;
-		struct wire_helper_measured measured;
-		struct wire_helper_room_ask room_ask;
-		struct wire_helper_writes_lost writes_lost;
-		struct wire_helper_channels channels;
-		struct wire_helper_safety safety;
-		struct wire_helper_checkpoint_due due;
-		struct wire_helper_spill spill;
-		struct wire_helper_went_back went_back;
-	} m;
+	bool is_agent = h->kind == HELPER_AGENT, is_shepherd = h->kind == HELPER_SHEPHERD;
 
 	if (type == WIRE_HELPER_HELLO)
 		return on_hello(h, body, len);
@@ -403,59 +428,36 @@ static int dispatch_message(struct helper *h, unsigned type, const uint8_t *body
 		return relink_ask(h, body, len);
 	if (!h->greeted || !(wire_type_from(type) & WIRE_FROM_HELPER))
 		return -EPROTO;
-	if (type == WIRE_HELPER_PREPARED && h->kind == HELPER_AGENT &&
-	    wire_helper_prepared_decode(&m.prepared, body, len) == 0)
-		on_prepared(h, &m.prepared);
-	else if (type == WIRE_HELPER_MOVED && h->kind == HELPER_SHEPHERD &&
-		 wire_helper_moved_decode(&m.moved, body, len) == 0)
-		moves_helper_moved(h, &m.moved);
-	else if (type == WIRE_HELPER_STATUS && wire_helper_status_decode(&m.status, body, len) == 0)
-		on_status(h, &m.status);
-	else if (type == WIRE_HELPER_ENDED && wire_helper_ended_decode(&m.ended, body, len) == 0)
-		on_ended(h, &m.ended);
-	else if (type == WIRE_HELPER_TRACE && wire_helper_trace_decode(&m.trace, body, len) == 0)
-		traces_report(h, &m.trace);
-	else if (type == WIRE_HELPER_SPEED && wire_helper_speed_decode(&m.speed, body, len) == 0)
-		on_speed(h, &m.speed);
-	else if (type == WIRE_HELPER_SILENCE && wire_helper_silence_decode(&m.silence, body, len) == 0)
-		h->silent_since_ns = m.silence.ms ? clock_mono_ns() - m.silence.ms * NSEC_PER_MSEC : 0;
-	else if (type == WIRE_HELPER_WRITES_LOST && h->kind == HELPER_SHEPHERD &&
-		 wire_helper_writes_lost_decode(&m.writes_lost, body, len) == 0)
-		on_writes_lost(h, &m.writes_lost);
-	else if (type == WIRE_HELPER_CHANNELS && wire_helper_channels_decode(&m.channels, body, len) == 0)
-		on_channels(h, &m.channels);
-	else if (type == WIRE_HELPER_SAFETY && wire_helper_safety_decode(&m.safety, body, len) == 0)
-		safety_heard(h, &m.safety);
-	else if (type == WIRE_HELPER_CHECKPOINT_DUE && wire_helper_checkpoint_due_decode(&m.due, body, len) == 0)
-		safety_due(h, m.due.is_due);
-	else if (type == WIRE_HELPER_SPILL && wire_helper_spill_decode(&m.spill, body, len) == 0)
-		spilling_heard(h, &m.spill);
-	else if (type == WIRE_HELPER_WENT_BACK && wire_helper_went_back_decode(&m.went_back, body, len) == 0)
-		moves_helper_went_back(h, &m.went_back);
-	else if (type == WIRE_HELPER_ROOM_ASK && h->kind == HELPER_SHEPHERD &&
-		 wire_helper_room_ask_decode(&m.room_ask, body, len) == 0)
-		homecoming_asked(h, &m.room_ask);
-	else if (type == WIRE_HELPER_MEASURED && h->kind == HELPER_SHEPHERD &&
-		 wire_helper_measured_decode(&m.measured, body, len) == 0)
-		moves_helper_measured(h, &m.measured);
-	else if (type == WIRE_HELPER_OPENER && h->kind == HELPER_AGENT && fd >= 0 &&
-		 wire_helper_opener_decode(&m.opener, body, len) == 0)
-		direct_start_opener(h, &m.opener, fd);
-	else if (type == WIRE_HELPER_FORKED && fd >= 0 && wire_helper_forked_decode(&m.forked, body, len) == 0)
-		return on_forked(h, &m.forked, fd);
-	else
+	if (type == WIRE_HELPER_FORKED)
+		return on_forked(h, body, len, fd);
+	switch (type) {
+		ON(PREPARED, prepared, is_agent, on_prepared(h, &m))
+		ON(OPENER, opener, is_agent && fd >= 0, direct_start_opener(h, &m, fd))
+		ON(MOVED, moved, is_shepherd, on_moved(h, &m))
+		ON(MEASURED, measured, is_shepherd, moves_helper_measured(h, &m))
+		ON(ROOM_ASK, room_ask, is_shepherd, homecoming_asked(h, &m))
+		ON(WRITES_LOST, writes_lost, is_shepherd, on_writes_lost(h, &m))
+		ON(STATUS, status, true, on_status(h, &m))
+		ON(ENDED, ended, true, on_ended(h, &m))
+		ON(TRACE, trace, true, traces_report(h, &m))
+		ON(SPEED, speed, true, on_speed(h, &m))
+		ON(SILENCE, silence, true, on_silence(h, &m))
+		ON(CHANNELS, channels, true, on_channels(h, &m))
+		ON(SAFETY, safety, true, safety_heard(h, &m))
+		ON(CHECKPOINT_DUE, checkpoint_due, true, safety_due(h, m.is_due))
+		ON(SPILL, spill, true, spilling_heard(h, &m))
+		ON(WENT_BACK, went_back, true, moves_helper_went_back(h, &m))
+	default:
 		return -EPROTO;
-	if (type == WIRE_HELPER_MOVED)
-		pause_shepherd_moved(h);
-	return 0;
+	}
 }
 
 /* ---- connections ------------------------------------------------------------------------------------------------ */
 
 static void helper_event(void *arg, int fd, uint32_t events)
 {
-	static uint8_t
-	    bytes[MESSAGE_MAX]; /* one thread, and no callback reads another message while one is looked at */
+	/* There is one thread, and no callback reads another message while this one is in use. */
+	static uint8_t bytes[MESSAGE_MAX];
 	struct helper *h = arg;
 	_cleanup_close_ int passed = -1;
 	struct wire_header head;
@@ -464,8 +466,8 @@ static void helper_event(void *arg, int fd, uint32_t events)
 
 	if (k == -EAGAIN || k == -EINTR)
 		return;
-	/* A helper that ends with an order of ours unread: the kernel says so first, unix(7), and only then gives the
-	 * helper's last words. */
+	/* If a helper exits with an order unread, the kernel reports ECONNRESET first, and only then gives the helper's
+	 * last messages: unix(7). */
 	if (k == -ECONNRESET && !h->reset) {
 		h->reset = true;
 		return;
@@ -483,7 +485,7 @@ static void helper_event(void *arg, int fd, uint32_t events)
 		helper_lost(h);
 }
 
-static void hello_late(void *arg)
+static void on_hello_timeout(void *arg)
 {
 	struct helper *h = arg;
 
@@ -492,7 +494,7 @@ static void hello_late(void *arg)
 		helper_lost(h);
 }
 
-/* A connection that may become a helper. -errno: it stays the caller's. */
+/* Adds a connection that may become a helper. After an error, fd stays the caller's. */
 static int helper_add(struct node *n, int fd, pid_t pid, uint64_t hello_ns, struct helper **ret)
 {
 	struct helper *h = calloc(1, sizeof(*h));
@@ -501,7 +503,7 @@ static int helper_add(struct node *n, int fd, pid_t pid, uint64_t hello_ns, stru
 		return -ENOMEM;
 	*h = (struct helper){.next = n->helpers, .node = n, .fd = fd, .os_pid = pid};
 	h->watch = loop_add_fd(n->loop, fd, EPOLLIN, helper_event, h);
-	h->deadline = loop_add_timer(n->loop, clock_mono_ns() + hello_ns, hello_late, h);
+	h->deadline = loop_add_timer(n->loop, clock_mono_ns() + hello_ns, on_hello_timeout, h);
 	if (!h->watch || !h->deadline) {
 		loop_remove(h->watch);
 		loop_remove(h->deadline);
@@ -523,25 +525,28 @@ static bool helpers_full(const struct node *n)
 	return k >= HELPERS_MAX;
 }
 
-/* The helper of a process that this one's has made away from home. Its pid is the maker's word: as trustworthy. */
-static int on_forked(struct helper *maker, const struct wire_helper_forked *m, int fd)
+/* Adds the helper of a child that was forked away from home. The child's pid is trusted as far as the maker is. */
+static int on_forked(struct helper *maker, const uint8_t *body, size_t len, int fd)
 {
+	struct wire_helper_forked m;
 	struct helper *h;
 	int own;
 
-	if (m->helper <= 1 || m->helper > INT32_MAX || m->guest < 0 || m->guest > INT32_MAX)
+	if (fd < 0 || wire_helper_forked_decode(&m, body, len) < 0)
+		return -EPROTO;
+	if (m.helper <= 1 || m.helper > INT32_MAX || m.guest < 0 || m.guest > INT32_MAX)
 		return -EPROTO;
 	own = helpers_full(maker->node) ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 3);
 	if (own < 0 || fcntl(own, F_SETFL, O_NONBLOCK) < 0 ||
-	    helper_add(maker->node, own, (pid_t)m->helper, LINK_FIRST_NS, &h) < 0) {
-		log_warn("helper %lld has no connection: too many of them", (long long)m->helper);
+	    helper_add(maker->node, own, (pid_t)m.helper, LINK_FIRST_NS, &h) < 0) {
+		log_warn("helper %lld has no connection: too many of them", (long long)m.helper);
 		if (own >= 0)
 			(void)close(own);
-		return 0; /* it tries to connect by itself */
+		return 0; /* The new helper then connects by itself. */
 	}
 	h->forked = true;
-	h->link_id = m->link_id;
-	h->guest = (pid_t)m->guest;
+	h->link_id = m.link_id;
+	h->guest = (pid_t)m.guest;
 	(void)snprintf(h->comm, sizeof(h->comm), "%s", maker->comm);
 	(void)snprintf(h->user, sizeof(h->user), "%s", maker->user);
 	return 0;
@@ -560,7 +565,7 @@ static void helper_accept(void *arg, int fd, uint32_t events)
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
 	if (helpers_full(n) || (uid != 0 && uid != n->uid && roster_check(n, pid, &e) < 0)) {
-		if (e.code && roster_is_like_shepherd(pid)) /* its signal follows, and it connects again */
+		if (e.code && roster_is_like_shepherd(pid)) /* A real shepherd signals next, and connects again. */
 			log_some(LOG_INFO_, "process %d looks like a shepherd, but has yet to prove that", pid);
 		else
 			log_some(LOG_WARN_, "refused a helper's connection from process %d, user id %u: %s", pid, uid,
@@ -578,7 +583,7 @@ int helpers_open(struct node *n, struct err *e)
 	return n->helper_watch ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
-/* At the daemon's end: helpers go on without it, so nothing is reported. */
+/* The daemon is ending. Helpers go on without it, so no loss is reported. */
 void helpers_close(struct node *n)
 {
 	loop_remove(take_ptr(n->helper_watch));

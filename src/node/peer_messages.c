@@ -33,7 +33,7 @@ static void on_refuse(struct peer *p, const struct wire_peer_refuse *m)
 		moves_refuse(p->node, p, m);
 }
 
-/* The connection is closed by the one that leaves. */
+/* The node that leaves closes the connection. */
 static void on_leave(struct peer *p, const uint8_t *key)
 {
 	members_note(p->node, p->name, key, MEMBER_LEFT);

@@ -2,7 +2,7 @@
 /* Reads the options and arguments of a parsed command line. Promise: any text gives a value or one sentence. */
 #include "cli.h"
 
-#include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -26,11 +26,13 @@ bool cli_given(const struct cli *cx, const char *name)
 int cli_pid(const char *word, int64_t *ret, struct err *e)
 {
 	char *end;
+	bool is_number;
 	long v;
 
 	errno = 0;
 	v = strtol(word, &end, 10);
-	if (errno || *end || end == word || word[0] < '0' || word[0] > '9' || v < 1 || v > (1 << 22))
+	is_number = isdigit((unsigned char)word[0]) && !*end && !errno;
+	if (!is_number || v < 1 || v > (1 << 22))
 		return err_set(e, -EINVAL, "\"%.60s\" is no process id", word);
 	*ret = v;
 	return 0;
@@ -39,11 +41,13 @@ int cli_pid(const char *word, int64_t *ret, struct err *e)
 int cli_number(const char *word, const char *what, double min, double max, double *ret, struct err *e)
 {
 	char *end;
+	bool is_number;
 	double v;
 
 	errno = 0;
 	v = strtod(word, &end);
-	if (errno || *end || end == word || !isfinite(v) || v < min || v > max)
+	is_number = end != word && !*end && !errno && isfinite(v);
+	if (!is_number || v < min || v > max)
 		return err_set(e, -EINVAL, "\"%.60s\" is no %s; it must be a number from %g to %g", word, what, min,
 			       max);
 	*ret = v;

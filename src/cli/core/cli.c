@@ -11,7 +11,7 @@
 #include "out.h"
 #include "reason.h"
 
-/* Reasons that are not simply "refused". */
+/* Most reasons mean CLI_REFUSED. An error without a reason is judged by its errno. */
 enum cli_exit cli_exit_of(const struct err *e)
 {
 	switch (e->reason) {
@@ -76,7 +76,7 @@ int cli_end_as(int status)
 
 	if (WIFEXITED(status))
 		return WEXITSTATUS(status);
-	/* end in the same way, so that a shell sees what has happened; without a second core file */
+	/* Dying of the same signal lets a shell see what has happened. No second core file is written. */
 	(void)setrlimit(RLIMIT_CORE, &none);
 	(void)prctl(PR_SET_DUMPABLE, 0);
 	(void)signal(WTERMSIG(status), SIG_DFL);

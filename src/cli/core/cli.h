@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The godwit command: one table of verbs, from which parsing, help, manual and completion follow.
- * Promise: data goes to stdout, talk to stderr, every exit code stands in exits.def. Must not: do anything that the
- * daemon does; a verb asks it over the control socket (client.h).
+ * The godwit command has one table of verbs, from which parsing, help, manual and completion follow.
+ * Promise: data go to stdout and messages to stderr, and every exit code is in exits.def. Must not: do anything that
+ * the daemon does; a verb asks it over the control socket (client.h).
  */
 #ifndef GODWIT_CLI_CLI_H
 #define GODWIT_CLI_CLI_H
@@ -20,7 +20,7 @@ enum cli_exit {
 struct cli_option {
 	char letter; /* 0: long form only */
 	const char *name; /* nullptr ends a list */
-	const char *arg; /* nullptr: a switch; else the argument's name, which is also its kind for the completion */
+	const char *arg; /* This names the argument, and its kind for the completion; nullptr: a switch. */
 	const char *help;
 };
 
@@ -33,17 +33,17 @@ struct cli;
 
 struct cli_verb {
 	const char *name; /* nullptr ends a list */
-	const char *group; /* heading before this verb in the list of verbs, else nullptr */
-	const char *args; /* synopsis of what follows the options; "" for nothing */
-	const char *summary; /* one line, no full stop */
-	const char *text; /* paragraphs, separated by empty lines */
-	const struct cli_option *options; /* nullptr: none but the common ones */
-	const struct cli_example *examples; /* nullptr only for hidden verbs */
-	const struct cli_verb *sub; /* verbs of the second level, or nullptr */
-	int (*run)(struct cli *cx); /* returns an exit code; nullptr when sub is there */
-	int min_args, max_args; /* of what follows the options; max -1: any number */
-	bool command; /* a command follows: the first argument that is no option ends the options, own failure is 125 */
-	bool foreign; /* what is none of its options, in their long form, begins the words of another program */
+	const char *group; /* This heading precedes the verb in the list of verbs; nullptr: none does. */
+	const char *args; /* This is the synopsis of what follows the options, or "". */
+	const char *summary; /* The summary has one line, and no full stop. */
+	const char *text; /* Empty lines separate the paragraphs. */
+	const struct cli_option *options; /* nullptr: the verb has only the common options */
+	const struct cli_example *examples; /* Only a hidden verb may have none. */
+	const struct cli_verb *sub; /* These are the verbs of the second level, or nullptr. */
+	int (*run)(struct cli *cx); /* Returns an exit code. A verb with `sub` has nullptr here. */
+	int min_args, max_args; /* These count what follows the options; a maximum of -1 allows any number. */
+	bool command; /* A command follows. The first other word ends the options, and the verb's own failure is 125. */
+	bool foreign; /* The first word that is none of the verb's long options starts the words of another program. */
 	bool hidden;
 };
 
@@ -51,43 +51,45 @@ struct cli_verb {
 
 /* A parsed command line. All pointers lead into argv or into the table. */
 struct cli {
-	const struct cli_verb *verb; /* never nullptr after cli_parse() */
-	const struct cli_verb *parent; /* of a second-level verb, else nullptr */
-	const char *values[CLI_OPTIONS_MAX]; /* by index of verb->options; "" for a switch; nullptr: not given */
+	const struct cli_verb *verb; /* This is never nullptr after cli_parse(). */
+	const struct cli_verb *parent; /* Only a verb of the second level has a parent. */
+	/* The index is that of verb->options. A switch has "", and an absent option nullptr. */
+	const char *values[CLI_OPTIONS_MAX];
 	const char *at; /* --at, or nullptr */
-	bool help; /* --help was given: show it instead */
-	int argc; /* what follows the options */
+	bool help; /* --help was given, so the verb does not run. */
+	int argc; /* These words follow the options. */
 	char **argv;
-	char **words; /* the verb and its options, up to argv; nullptr: no verb was typed */
+	char **words; /* These are the verb and its options, up to argv; nullptr: no verb was typed. */
 };
 
-/* The argument of an option, "" for a switch, nullptr when not given. The name must be in the verb's table. */
+/* Returns an option's argument, "" for a switch, or nullptr if the option is absent. The name must be in the verb's
+ * table. */
 const char *cli_value(const struct cli *cx, const char *name);
 bool cli_given(const struct cli *cx, const char *name);
 
 /* Says "godwit: sentence" on stderr and returns the exit code of the error's class. */
 int cli_fail(const struct err *e);
 enum cli_exit cli_exit_of(const struct err *e);
-/* A process id from an argument: 1..2^22. 0 or -EINVAL. */
+/* Reads a process id from 1 to 2^22. Returns 0 or -EINVAL. */
 [[nodiscard]] int cli_pid(const char *word, int64_t *ret, struct err *e);
-/* A size such as 512M, 2G, 4096 in bytes (factors of 1024). 0 or -EINVAL. */
+/* Reads a size such as 512M, 2G or 4096 as bytes, in powers of 1024. Returns 0 or -EINVAL. */
 [[nodiscard]] int cli_size(const char *word, uint64_t *ret, struct err *e);
-/* A time such as 90s, 15m, 12h or 30d in seconds. 0 or -EINVAL. */
+/* Reads a time such as 90s, 15m, 12h or 30d as seconds. Returns 0 or -EINVAL. */
 [[nodiscard]] int cli_seconds(const char *word, uint64_t *ret, struct err *e);
-/* A number in [min, max]. 0 or -EINVAL; what names it in the sentence. */
+/* Reads a number from min to max. Returns 0, or -EINVAL with a sentence that calls the number `what`. */
 [[nodiscard]] int cli_number(const char *word, const char *what, double min, double max, double *ret, struct err *e);
 
 /* Replaces this process by the command. Returns only on failure: says why and returns 126 or 127. */
 int cli_exec(char **argv);
 
-/* The exit code of a command that has ended with this status of wait(2); if a signal has ended it, the same one ends
- * this process, so that a shell sees what has happened. */
+/* Returns the exit code for a command that has ended with this status of wait(2). If a signal has ended the command,
+ * the same signal ends this process. */
 int cli_end_as(int status);
 
-/* Whose processes are away is told so on their terminals; what: why that matters now. */
+/* Tells the owners of processes that are away, on their terminals. `what` says why that matters now. */
 void cli_tell_left(const char *at, const char *what);
 
-/* The verbs, one file each. */
+/* Each verb has a file of its own. */
 int verb_run(struct cli *cx);
 int verb_auto(struct cli *cx);
 int verb_adopt(struct cli *cx);

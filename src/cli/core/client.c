@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See client.h. */
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
@@ -30,7 +31,7 @@ int client_path(const char *at, char *buf, size_t cap, struct err *e)
 		n = snprintf(buf, cap, "%s", at);
 	else
 		n = snprintf(buf, cap, "%s/control.sock", env_run_dir());
-	/* one more than the kernel's structure has room for would be cut by the caller of connect() */
+	/* A path that exceeds the kernel's structure would be cut off before connect(). */
 	if (n < 0 || (size_t)n >= cap || (size_t)n >= sizeof(((struct sockaddr_un *)0)->sun_path))
 		return err_reason(e, CLI_REASON_NO_DAEMON, -ENOENT,
 				  "the path of the control socket is too long: %.80s...", buf);
@@ -42,7 +43,7 @@ int client_open_path(struct client *c, const char *path, struct err *e)
 	uint64_t deadline = clock_mono_ns() + CONNECT_SECONDS * NSEC_PER_SEC;
 	int fd;
 
-	/* -EAGAIN: more come than the daemon has taken yet */
+	/* -EAGAIN means that the daemon's backlog of connections is full. */
 	while ((fd = sock_connect_unix(path, SOCK_STREAM | SOCK_NONBLOCK, nullptr)) == -EAGAIN &&
 	       clock_mono_ns() < deadline)
 		(void)poll(nullptr, 0, 10);
@@ -94,7 +95,8 @@ int client_send(struct client *c, const char *method, json_t *params, bool more,
 		}
 		if (sent < 0 && errno != EINTR)
 			return err_reason(e, CLI_REASON_NO_DAEMON, -errno, "the daemon has closed the connection");
-		off += sent > 0 ? (size_t)sent : 0;
+		if (sent > 0)
+			off += (size_t)sent;
 	}
 	return 0;
 }
@@ -123,6 +125,7 @@ static int take_reply(struct client *c, size_t n, json_t **ret, bool *ret_contin
 	const char *error;
 	json_t *params;
 
+	assert(n < c->in.len);
 	buf_consume(&c->in, n + 1);
 	if (!json_is_object(reply))
 		return err_reason(e, CLI_REASON_PROTOCOL, -EPROTO, "the answer of the daemon cannot be read");
@@ -147,6 +150,7 @@ int client_receive(struct client *c, uint64_t deadline, json_t **ret, bool *ret_
 
 		if (end)
 			return take_reply(c, (size_t)(end - buf_head(&c->in)), ret, ret_continues, e);
+		assert(seen <= c->in.len);
 		seen = c->in.len;
 		p = buf_reserve(&c->in, 16384);
 		if (!p)

@@ -25,22 +25,22 @@ static inline void cleanup_json(json_t **j)
 }
 #define _cleanup_json_ _cleanup_(cleanup_json)
 
-/* The socket that --at, $GODWIT_SOCKET, $GODWIT_RUN or the default name, in this order; at may be nullptr. A word
- * without '/' is a node of the sandbox. 0 or -ENOENT. */
+/* Finds the socket that --at, $GODWIT_SOCKET, $GODWIT_RUN or the default names, in this order; at may be nullptr. A
+ * word without '/' is a node of the sandbox. Returns 0 or -ENOENT. */
 [[nodiscard]] int client_path(const char *at, char *buf, size_t cap, struct err *e);
 
-/* Connects. No daemon: reason NO_DAEMON. Release with client_close(), also after an error. */
+/* Connects, or fails with the reason NO_DAEMON. Call client_close() even after an error. */
 [[nodiscard]] int client_open(struct client *c, const char *at, struct err *e);
 [[nodiscard]] int client_open_path(struct client *c, const char *path, struct err *e);
 void client_close(struct client *c);
 
-/* Sends a request, method without the interface. params is taken over and may be nullptr. */
+/* Sends a request. The method is named without its interface. Takes over params, which may be nullptr. */
 [[nodiscard]] int client_send(struct client *c, const char *method, json_t *params, bool more, struct err *e);
-/* Waits for one reply; *ret is its parameters, owned by the caller. deadline: CLOCK_MONOTONIC ns. An error reply
- * gives its reason number and sentence in e. -EPIPE: the daemon has closed. ret_continues may be nullptr. */
+/* Waits for one reply until the deadline, in ns of CLOCK_MONOTONIC. The caller owns its parameters in *ret. An error
+ * reply gives its reason and sentence in e, and a closed connection gives -EPIPE. ret_continues may be nullptr. */
 [[nodiscard]] int client_receive(struct client *c, uint64_t deadline, json_t **ret, bool *ret_continues, struct err *e);
 
-/* One request and its reply on a connection of its own; seconds is the deadline. */
+/* Sends one request on a connection of its own, and waits so many seconds for the reply. */
 [[nodiscard]] int client_ask(const char *at, const char *method, json_t *params, unsigned seconds, json_t **ret,
 			     struct err *e);
 

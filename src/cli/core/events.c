@@ -38,15 +38,24 @@ const char *event_span(char *buf, size_t cap, double us)
 	return buf;
 }
 
+/* out_safe() gives nullptr if memory is short. */
+static const char *or_unknown(const char *text)
+{
+	return text ? text : "?";
+}
+
 const char *event_program(char *buf, size_t cap, const json_t *event)
 {
 	_cleanup_free_ char *command = out_safe(out_str(event, "command"));
-	const char *name;
+	const char *name = command, *slash = nullptr;
 
-	if (command)
+	if (command) {
 		command[strcspn(command, " ")] = '\0';
-	name = command ? strrchr(command, '/') : nullptr;
-	(void)snprintf(buf, cap, "%s", name && name[1] ? name + 1 : command ? command : "?");
+		slash = strrchr(command, '/');
+	}
+	if (slash && slash[1])
+		name = slash + 1;
+	(void)snprintf(buf, cap, "%s", or_unknown(name));
 	return buf;
 }
 
@@ -68,7 +77,7 @@ const char *event_end(char *buf, size_t cap, const json_t *event)
 	return buf;
 }
 
-/* "; 12 min of CPU time on n1, 3 h 12 min on n3" */
+/* Writes a text such as "; CPU time: 12 min on n1, 3 h 12 min on n3". */
 static void put_used(FILE *f, const json_t *event)
 {
 	const char *node, *between = "; CPU time: ";
@@ -80,7 +89,7 @@ static void put_used(FILE *f, const json_t *event)
 		_cleanup_free_ char *name = out_safe(node);
 
 		(void)fprintf(f, "%s%s on %s", between, event_span(span, sizeof(span), json_number_value(us)),
-			      name ? name : "?");
+			      or_unknown(name));
 		between = ", ";
 	}
 }
@@ -100,13 +109,13 @@ static void put(FILE *f, const json_t *event)
 			(void)fprintf(f, "begun again on %s, in the place of %.0f: ", node, out_num(event, "retry_of"));
 		else
 			(void)fprintf(f, "begun on %s: ", node);
-		(void)fputs(command ? command : "?", f);
+		(void)fputs(or_unknown(command), f);
 	} else if (json_object_get(event, "repeated_us")) {
 		(void)fprintf(f, "went back to its checkpoint%s%s", colon, why);
 	} else if (!strcmp(what, "moved") || !strcmp(what, "home")) {
 		_cleanup_free_ char *from = out_safe(out_str(event, "from"));
 
-		(void)fprintf(f, "%s %s -> %s%s%s", !strcmp(what, "home") ? "came home" : "moved", from ? from : "?",
+		(void)fprintf(f, "%s %s -> %s%s%s", !strcmp(what, "home") ? "came home" : "moved", or_unknown(from),
 			      node, colon, why);
 		if (out_num(event, "freeze_us") > 0)
 			(void)fprintf(f, "; it stood still for %s",
@@ -114,7 +123,7 @@ static void put(FILE *f, const json_t *event)
 	} else if (!strcmp(what, "refused")) {
 		_cleanup_free_ char *to = out_safe(out_str(event, "to"));
 
-		(void)fprintf(f, "stays on %s instead of %s%s%s", node, to ? to : "?", colon, why);
+		(void)fprintf(f, "stays on %s instead of %s%s%s", node, or_unknown(to), colon, why);
 	} else if (!strcmp(what, "paused") || !strcmp(what, "resumed")) {
 		(void)fprintf(f, "%s on %s%s%s", what, node, colon, why);
 	} else if (!strcmp(what, "lost")) {
@@ -123,14 +132,15 @@ static void put(FILE *f, const json_t *event)
 	} else if (!strcmp(what, "writes_lost")) {
 		(void)fprintf(f, "writes lost on %s%s%s", node, colon, why);
 	} else if (!strcmp(what, "ended")) {
-		bool known = strcmp(event_end(span, sizeof(span), event), "-") != 0;
-
-		(void)fprintf(f, "ended on %s%s%s%s%s", node, known ? ", " : "", known ? span : "", colon, why);
+		(void)fprintf(f, "ended on %s", node);
+		if (strcmp(event_end(span, sizeof(span), event), "-") != 0)
+			(void)fprintf(f, ", %s", span);
+		(void)fprintf(f, "%s%s", colon, why);
 		put_used(f, event);
-	} else { /* of a later version */
+	} else { /* The event is from a later version. */
 		_cleanup_free_ char *word = out_safe(what);
 
-		(void)fprintf(f, "%s%s%s", word ? word : "?", colon, why);
+		(void)fprintf(f, "%s%s%s", or_unknown(word), colon, why);
 	}
 }
 

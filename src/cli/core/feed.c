@@ -6,6 +6,7 @@
  */
 #include "feed.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -21,7 +22,9 @@ static int ask_history(struct feed *f, bool follow, struct err *e)
 {
 	int r = client_open(&f->c, f->at, e);
 
-	return r < 0 ? r : client_send(&f->c, "History", json_incref(f->params), follow, e);
+	if (r < 0)
+		return r;
+	return client_send(&f->c, "History", json_incref(f->params), follow, e);
 }
 
 int feed_open(struct feed *f, const char *at, json_t *params, bool follow, struct err *e)
@@ -66,12 +69,14 @@ static size_t first_unseen(const struct feed *f, const json_t *events)
 	return i;
 }
 
-/* *ret: the new daemon's first reply. */
+/* Waits for a new daemon, and gives its first reply in *ret. */
 static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err *e)
 {
 	uint64_t deadline = clock_mono_ns() + RESTART_SECONDS * NSEC_PER_SEC;
+	bool is_absent;
 	int r;
 
+	assert(f->answered);
 	(void)fflush(stdout);
 	(void)fprintf(stderr, "godwit: godwitd has stopped; waiting up to %d s for it, or for Ctrl-C\n",
 		      RESTART_SECONDS);
@@ -83,9 +88,9 @@ static int await_daemon(struct feed *f, json_t **ret, bool *ret_more, struct err
 		r = ask_history(f, true, e);
 		if (r == 0)
 			r = client_receive(&f->c, clock_mono_ns() + ANSWER_SECONDS * NSEC_PER_SEC, ret, ret_more, e);
-	} while (r < 0 && (e->reason == CLI_REASON_NO_DAEMON || e->reason == CLI_REASON_TIMEOUT) &&
-		 clock_mono_ns() < deadline);
-	if (r < 0 && e->reason == CLI_REASON_TIMEOUT) /* callers take a timeout for "no event yet" */
+		is_absent = r < 0 && (e->reason == CLI_REASON_NO_DAEMON || e->reason == CLI_REASON_TIMEOUT);
+	} while (is_absent && clock_mono_ns() < deadline);
+	if (r < 0 && e->reason == CLI_REASON_TIMEOUT) /* Callers take a timeout for "no event yet". */
 		e->reason = CLI_REASON_NO_DAEMON;
 	if (r == 0)
 		(void)fprintf(stderr, "godwit: godwitd answers again\n");

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See out.h. */
+#include <assert.h>
 #include <langinfo.h>
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include "base/text.h"
 #include "out.h"
@@ -23,8 +25,9 @@ char *out_safe(const char *s)
 
 void out_row(struct out_table *t, const char *const *cells)
 {
+	assert(t->n && t->rows <= t->cap);
 	if (t->rows == t->cap) {
-		size_t cap = t->cap ? 2 * t->cap : 16;
+		size_t cap = MAX(2 * t->cap, 16);
 		char **bigger = reallocarray(t->cells, cap * t->n, sizeof(*bigger));
 
 		if (!bigger)
@@ -58,15 +61,16 @@ static void print_line(const struct out_table *t, FILE *f, const size_t *widths,
 
 	for (size_t i = 0; i < t->n; i++) {
 		const char *cell = heading ? t->columns[i].name : t->cells[row * t->n + i];
-		size_t w = width_of(cell), pad = widths[i] > w ? widths[i] - w : 0;
+		size_t w = width_of(cell), pad = widths[i] - w;
 
+		assert(w <= widths[i]);
 		cell = cell ? cell : "";
 		if (i)
 			column += (size_t)fprintf(f, "  ");
 		if (t->columns[i].right)
 			column += (size_t)fprintf(f, "%*s", (int)pad, "");
 		if (i + 1 == t->n && limit && column + w > limit)
-			(void)fprintf(f, "%.*s", (int)text_fitting(cell, limit > column ? limit - column : 0), cell);
+			(void)fprintf(f, "%.*s", (int)text_fitting(cell, limit - MIN(column, limit)), cell);
 		else
 			(void)fprintf(f, "%s", cell);
 		column += w;
@@ -211,7 +215,9 @@ double out_num(const json_t *j, const char *key)
 
 const char *out_yes_no(const json_t *object, const char *key)
 {
-	return !json_object_get(object, key) ? "-" : out_bool(object, key) ? "yes" : "no";
+	if (!json_object_get(object, key))
+		return "-";
+	return out_bool(object, key) ? "yes" : "no";
 }
 
 bool out_bool(const json_t *j, const char *key)

@@ -12,7 +12,7 @@ enum cli_reason {
 #undef REASON
 };
 
-/* What a user can do about a reason, given by its number or its word; "" for one that is not known. */
+/* These two return what a user can do about a reason, given by its number or its word, or "" if it is not known. */
 const char *cli_advice(unsigned reason);
 const char *cli_advice_for(const char *word);
 

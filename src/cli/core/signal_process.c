@@ -15,7 +15,7 @@ const char *const signal_names[SIGNAL_NAMES] = {"TERM", "INT", "HUP", "STOP", "C
 int signal_process(const char *at, const json_t *process, const char *name, struct err *e)
 {
 	static const int numbers[SIGNAL_NAMES] = {SIGTERM, SIGINT, SIGHUP, SIGSTOP, SIGCONT, SIGKILL};
-	const char *named = getenv("GODWIT_SOCKET"); /* without a slash, a node of a sandbox */
+	const char *named = getenv("GODWIT_SOCKET"); /* A word without a slash names a node of a sandbox. */
 	pid_t pid = (pid_t)out_num(process, "pid");
 	_cleanup_close_ int fd = -1;
 	struct proc_stat st;

@@ -7,10 +7,10 @@
 #include "base/err.h"
 
 #define SIGNAL_NAMES 6
-extern const char *const signal_names[SIGNAL_NAMES]; /* what is offered: TERM first, KILL last */
+extern const char *const signal_names[SIGNAL_NAMES]; /* These signals are offered, TERM first and KILL last. */
 
-/* process: with `pid` and `start`, on this node: so at must be nullptr. It reaches no other process that has got the
- * number. -errno with a sentence. */
+/* Signals a process of this node, so `at` must be nullptr. The object's `pid` and `start` ensure that no later process
+ * with that pid is hit. Returns 0, or -errno with a sentence. */
 [[nodiscard]] int signal_process(const char *at, const json_t *process, const char *name, struct err *e);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* See trace_watch.h. */
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -9,7 +10,7 @@
 #include "reason.h"
 #include "trace_watch.h"
 
-#define LOOK_MAX 5000 /* replies at once: the rest waits for the next look */
+#define POLL_MAX 5000 /* One poll takes so many replies, and leaves the rest for the next. */
 
 char *watch_line(const json_t *reply)
 {
@@ -31,7 +32,7 @@ char *watch_line(const json_t *reply)
 	return line;
 }
 
-int watch_begin(struct watch *w, const char *at, const json_t *process, struct err *e)
+int watch_start(struct watch *w, const char *at, const json_t *process, struct err *e)
 {
 	json_t *params = json_pack("{s:O, s:O}", "pid", json_object_get(process, "pid"), "start",
 				   json_object_get(process, "start"));
@@ -39,9 +40,11 @@ int watch_begin(struct watch *w, const char *at, const json_t *process, struct e
 
 	*w = (struct watch){.c = CLIENT_INIT, .began_ns = clock_mono_ns()};
 	r = client_open(&w->c, at, e);
-	if (r < 0)
+	if (r < 0) {
 		json_decref(params);
-	return r < 0 ? r : client_send(&w->c, "Trace", params, true, e);
+		return r;
+	}
+	return client_send(&w->c, "Trace", params, true, e);
 }
 
 void watch_end(struct watch *w)
@@ -79,11 +82,11 @@ static void take(struct watch *w, const json_t *reply)
 	count(w, out_str(reply, "line"), (uint64_t)out_num(reply, "us"));
 }
 
-bool watch_look(struct watch *w)
+bool watch_poll(struct watch *w)
 {
 	bool changed = false;
 
-	for (unsigned i = 0; i < LOOK_MAX && w->c.fd >= 0; i++) {
+	for (unsigned i = 0; i < POLL_MAX && w->c.fd >= 0; i++) {
 		_cleanup_json_ json_t *reply = nullptr;
 		struct err e = {0};
 
@@ -100,16 +103,19 @@ bool watch_look(struct watch *w)
 	return changed;
 }
 
-/* What took longest first. */
+/* The calls that took longest come first. */
 static int compare(const void *a, const void *b)
 {
 	const struct watch_call *x = a, *y = b;
 
-	return x->us != y->us ? (x->us < y->us ? 1 : -1) : strcmp(x->name, y->name);
+	if (x->us == y->us)
+		return strcmp(x->name, y->name);
+	return x->us < y->us ? 1 : -1;
 }
 
 static size_t sorted(const struct watch *w, struct watch_call *ret)
 {
+	assert(w->n_calls <= WATCH_CALLS);
 	memcpy(ret, w->calls, sizeof(w->calls));
 	qsort(ret, w->n_calls, sizeof(*ret), compare);
 	return w->n_calls;

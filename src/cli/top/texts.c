@@ -75,7 +75,7 @@ void live_trace_open(struct live *l)
 	if (!p)
 		return;
 	live_text_close(l);
-	if (watch_begin(&l->watch, l->cx->at, p, &e) < 0) {
+	if (watch_start(&l->watch, l->cx->at, p, &e) < 0) {
 		live_say(l, true, e.text);
 		watch_end(&l->watch);
 		return;

@@ -100,7 +100,7 @@ static void wait_for_news(struct live *l)
 		live_events_came(l);
 	if (fds[4].revents)
 		live_text_came(l);
-	(void)watch_look(&l->watch);
+	(void)watch_poll(&l->watch);
 	if (l->t.mode == MODE_TRACE && now_ms() >= l->trace_ms)
 		live_trace_show(l);
 	if (fds[0].revents & (POLLHUP | POLLERR))

@@ -110,7 +110,7 @@ static void trace(const struct web *w, int fd, const json_t *params)
 	struct err e = {0};
 	struct watch t;
 
-	if (watch_begin(&t, w->at, params, &e) < 0) {
+	if (watch_start(&t, w->at, params, &e) < 0) {
 		refuse(fd, 409, e.text);
 		watch_end(&t);
 		return;
@@ -127,7 +127,7 @@ static void trace(const struct web *w, int fd, const json_t *params)
 		(void)poll(fds, ARRAY_SIZE(fds), (int)((next - now) / NSEC_PER_MSEC) + 1);
 		if (fds[0].revents)
 			break;
-		(void)watch_look(&t);
+		(void)watch_poll(&t);
 	}
 	if (*t.over)
 		(void)send_trace(fd, &t);

@@ -5,11 +5,9 @@
 #ifndef GODWIT_NODE_METHODS_H
 #define GODWIT_NODE_METHODS_H
 
-#include <jansson.h>
 #include "node/core/control.h"
 
 struct node;
-struct helper;
 struct request;
 struct tracked;
 
@@ -39,9 +37,10 @@ void method_pin(struct request *req);
 void method_treat(struct request *req);
 /* The process, if the caller may move it; nullptr: req has been answered. */
 struct tracked *method_target(struct request *req, int pid);
-/* balance/locality.c */
 void method_reads(struct request *req);
+/* processors.c */
 void method_processors(struct request *req);
+/* writes_lost.c */
 void method_writes_lost(struct request *req);
 /* methods_history.c */
 void method_history(struct request *req);

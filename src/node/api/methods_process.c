@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Methods about processes that move nothing: Where, Register, Auto, Pin, Treat.
- * Promise: the command line of a process is shown only as far as /proc shows it to everybody. Must not: start a move.
+ * Must not: start a move.
  */
 #include <errno.h>
 #include <stdio.h>

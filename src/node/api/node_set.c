@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * NodeSet: what a node gives and takes, decided by an administrator here or, by way of that node's daemon, on another.
- * Promise: a setting is on disk before it is answered. Must not: wait for what it has caused; who wants to know asks
+ * The method NodeSet, by which an administrator of any node decides what a node gives and takes.
+ * Promise: a setting is on disk before it is answered. Must not: wait for its effects; a client that wants to know asks
  * again.
  */
 #include <errno.h>
@@ -33,15 +33,17 @@ static const struct action {
     {"unblock", POLICY_ADMIN_UNBLOCK, 0, DRAIN_ORDERED | DRAIN_SLEEP},
     {"expel", POLICY_ADMIN_EXPEL, 0, 0},
     {"drain", 0, DRAIN_ORDERED, 0},
-    {"evacuate", 0, DRAIN_ORDERED, 0}, /* as it was called */
+    /* This is the older name of drain. */
+    {"evacuate", 0, DRAIN_ORDERED, 0},
     {"undrain", 0, 0, DRAIN_ORDERED},
     {"sleep", 0, DRAIN_SLEEP, 0},
     {"wake", 0, 0, DRAIN_SLEEP},
-    {"reload", 0, 0, 0}, /* the configuration is read again */
+    /* This reads the configuration again. */
+    {"reload", 0, 0, 0},
     {"hold", 0, 0, 0},
 };
 
-/* nullptr: no such word. */
+/* Returns nullptr if there is no such word. */
 static const struct action *node_action(const char *word)
 {
 	size_t i;
@@ -52,21 +54,23 @@ static const struct action *node_action(const char *word)
 	return nullptr;
 }
 
-/* Changes this node's own settings; they are on disk when it returns 0. from: the node of who wants it. */
+/* Changes this node's own settings, for an administrator of the node `from`. They are on disk if the result is 0. */
 static int node_set_here(struct node *n, const struct action *a, const char *from, struct err *e)
 {
 	enum policy_admin_op op = a->op;
+	bool repeats_drain = a->drain && !(a->drain & ~n->drained);
+	bool is_repeated = op == POLICY_ADMIN_EXPEL ? n->expelling : repeats_drain;
 	struct err why = {0};
 
-	/* Who waits for it asks again and again. */
-	if (op == POLICY_ADMIN_EXPEL ? !n->expelling : !a->drain || a->drain & ~n->drained)
+	/* A client that waits repeats its order, which is logged only once. */
+	if (!is_repeated)
 		log_info("node %s: %s, by an administrator of %s", n->name, a->word, from);
 	if (!strcmp(a->word, "hold"))
 		return drain_hold(n, e);
 	if (!op && !a->drain && !a->undrain)
 		return admission_reload(n, e);
 	n->stay = op == POLICY_ADMIN_STAY || (n->stay && op != POLICY_ADMIN_NOSTAY);
-	/* Expelling ends with the last guest; that no new ones come is meant to last. */
+	/* Expelling ends with the last guest, but the block is meant to last. */
 	n->blocked = op == POLICY_ADMIN_BLOCK || op == POLICY_ADMIN_EXPEL || (n->blocked && op != POLICY_ADMIN_UNBLOCK);
 	n->expelled = op == POLICY_ADMIN_EXPEL || (n->expelled && n->blocked);
 	drain_set(n, a->drain, true);
@@ -95,7 +99,7 @@ static void answer_fill(struct node *n, struct answer *a)
 		a->expelling = n->expelling ? helpers_guests(n) + offers_count(n) : 0;
 		if (n->expelling)
 			drain_look_at_guests(n, &a->left);
-		a->left.unreachable = 0; /* who expels waits for them */
+		a->left.unreachable = 0; /* A client that expels waits for those guests, too. */
 		return;
 	}
 	drain_look(n, &a->left);
@@ -127,7 +131,7 @@ void node_set_answered(struct node *n, struct peer *p, const struct wire_peer_no
 		req_reply(req, answer_json(&a));
 }
 
-/* Nodes of a cluster trust each other; that it was an administrator who asked, the other daemon has seen to. */
+/* Nodes of a cluster trust each other. The other daemon has checked that an administrator asked. */
 void node_set_ordered(struct node *n, struct peer *p, const struct wire_peer_node_set *w)
 {
 	struct wire_peer_node_set_result r = {.id = w->id};

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemon's side of src/policy: what is measured goes in as events, what is decided comes out as actions.
- * Promise: every action is carried out, by the loop when the handler that has told of the event has returned, or its
- * failure given back as an event. Must not: decide.
+ * See policy.h.
+ * Promise: every action is carried out by the loop, once the handler that reported the event has returned, or its
+ * failure is reported as an event. Must not: decide.
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,9 +34,9 @@
 #include "node/core/planner.h"
 #include "node/process/sample.h"
 
-#define POLICY_NODES 1024 /* known at a time; the policy takes its memory at the start */
+#define POLICY_NODES 1024 /* The planner knows so many at a time, and takes its memory at the start. */
 #define POLICY_PROCESSES 32768
-#define ON_TRIAL_NS (2 * NSEC_PER_SEC) /* so long, the figures of a new guest do not wait for the next sample */
+#define ON_TRIAL_NS (2 * NSEC_PER_SEC) /* For so long, the figures of a new guest do not wait for the next sample. */
 
 static void run_actions(void *arg);
 
@@ -120,7 +121,7 @@ static void do_action(struct node *n, const struct policy_action *a)
 		p = peer_get(n, a->node.name, a->node.address, a->node.port);
 		log_line(p && reach_none(p) ? LOG_DEBUG_ : LOG_INFO_, "node %s is there", a->node.name);
 		if (p)
-			p->not_before_ns = 0; /* others hear of it: it is worth trying */
+			p->not_before_ns = 0; /* Other nodes hear of it, so it is worth trying. */
 		state_save_peers(n);
 		break;
 	case POLICY_DO_NODE_SUSPECT:
@@ -147,13 +148,14 @@ static void do_action(struct node *n, const struct policy_action *a)
 	}
 }
 
-/* The loop: after each event. What an action leads to may add others. */
+/* The loop calls this after each event. Carrying out an action may queue further ones. */
 static void run_actions(void *arg)
 {
 	struct node *n = arg;
 	struct policy_action a;
 
 	while (n->actions.len) {
+		assert(n->actions.len >= sizeof(a));
 		memcpy(&a, buf_head(&n->actions), sizeof(a));
 		buf_consume(&n->actions, sizeof(a));
 		do_action(n, &a);
@@ -180,8 +182,9 @@ static void guest_event(struct node *n, struct helper *h)
 	(void)policy_event(n, &ev, nullptr);
 }
 
-/* What guests want: an agent reports what its guest has got, but that it waited for a CPU only /proc tells.
- * One that spins would be runnable meanwhile at home, and will be here when its message has come. Returns that load. */
+/* Works out each guest's demand. An agent reports the CPU time that its guest has got, but only /proc shows its wait
+ * for a CPU. A guest that spins would be runnable at home meanwhile, and will be here once its message has come.
+ * Returns the load of that spinning. */
 static uint32_t guest_demands(struct node *n)
 {
 	const struct sample_proc *p;
@@ -221,7 +224,7 @@ void policy_tell_crowding(struct helper *h)
 		h->crowding = m.others;
 }
 
-/* The one of each second, and those that the policy wants between. */
+/* Ticks the planner: each second, and between two seconds if it wants that. */
 static void on_tick(void *arg)
 {
 	struct node *n = arg;
@@ -232,22 +235,26 @@ static void on_tick(void *arg)
 	if (gap < NSEC_PER_SEC)
 		n->tick = loop_add_timer(n->loop, ev.now_ns + gap, on_tick, n);
 	(void)policy_event(n, &ev, nullptr);
-	run_actions(n); /* before anything else of this second starts a move */
+	run_actions(n); /* The planner's orders come before anything else in this second starts a move. */
 }
 
 void policy_guest_figures(struct helper *h)
 {
 	struct node *n = h->node;
 	struct policy_event ev = {.type = POLICY_EV_TICK, .now_ns = clock_mono_ns()};
+	bool is_on_trial = h->chosen && !h->left_ns && !h->evicting && ev.now_ns <= h->arrived_ns + ON_TRIAL_NS;
+	uint64_t calls_us;
 
-	if (!n->policy || !h->chosen || h->left_ns || h->evicting || ev.now_ns > h->arrived_ns + ON_TRIAL_NS ||
-	    (uint64_t)h->calls_per_s * MAX(h->call_us, policy_params(n->policy)->call_us) < h->cpu_milli * 1000ULL)
+	if (!n->policy || !is_on_trial)
+		return;
+	calls_us = (uint64_t)h->calls_per_s * MAX(h->call_us, policy_params(n->policy)->call_us);
+	if (calls_us < h->cpu_milli * 1000ULL)
 		return;
 	guest_event(n, h);
 	(void)policy_event(n, &ev, nullptr);
 }
 
-/* TCP's shortest round trip, which no busy processor has lengthened. */
+/* Reports TCP's shortest round trip to each peer, which no busy processor has lengthened. */
 static void trip_events(struct node *n)
 {
 	uint64_t own_us = policy_params(n->policy)->call_us;
@@ -262,7 +269,8 @@ static void trip_events(struct node *n)
 	}
 }
 
-/* What a process has left behind follows it by post-copy. What takes longer than on the slowest line will stay. */
+/* The memory that a process has left behind follows it by post-copy. What takes longer than on the slowest line will
+ * stay. */
 static uint64_t still_held(uint64_t bytes, uint64_t left_ns)
 {
 	return bytes > (clock_mono_ns() - left_ns) / NSEC_PER_MSEC * MOVE_LEAST_BYTES_PER_MS ? bytes : 0;
@@ -272,7 +280,7 @@ static void add_deputy(struct node *n, struct tracked *t, void *sum)
 {
 	const struct sample_proc *p = t->host[0] && !t->move ? sampler_find(n->sampler, t->pid) : nullptr;
 
-	/* It keeps pages of mapped files, too, which nobody waits for. */
+	/* A deputy also keeps pages of mapped files, which will not be freed. */
 	if (p && still_held(p->rss, t->arrived_ns))
 		*(uint64_t *)sum += still_held(sample_status_bytes(t->pid, "RssAnon"), t->arrived_ns);
 }
@@ -305,7 +313,7 @@ void policy_second(struct node *n, uint64_t dt_ns)
 	(void)policy_event(n, &ev, nullptr);
 	measure_second(n);
 	for (h = n->helpers; h; h = h->next) {
-		if (h->greeted && h->kind == HELPER_AGENT && h->arrived_ns && !h->left_ns) {
+		if (helper_has_guest(h) && !h->left_ns) {
 			guest_event(n, h);
 			policy_tell_crowding(h);
 		}

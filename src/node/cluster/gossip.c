@@ -17,6 +17,7 @@ void gossip_to_peer(struct node *n, const struct policy_action *a, const struct 
 	unsigned k = m.reply ? 1 : all->n_window, i;
 	struct wire_node_entry *entries;
 
+	assert(a->type == POLICY_DO_GOSSIP);
 	if (!p || !n->keys)
 		return;
 	entries = calloc(k + 1, sizeof(*entries));
@@ -27,8 +28,8 @@ void gossip_to_peer(struct node *n, const struct policy_action *a, const struct 
 	if (m.reply)
 		policy_to_wire(all->asked[a->node.ask - 1], &entries[k++]);
 	m.entries = (struct wire_list){.items = entries, .count = k};
-	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &m),
-			 nullptr); /* a node that cannot be reached becomes known by its connection's failure */
+	/* If the node cannot be reached, the failure of its connection will report that. */
+	(void)!peer_send(p, NODE_FRAME(n, peer_gossip, &m), nullptr);
 	free(entries);
 }
 
@@ -62,7 +63,7 @@ void policy_entry(struct node *n, const struct wire_node_entry *e, const char *f
 		ev.entry.state |= POLICY_FOREIGN;
 	if (config_name_ok(ev.entry.name) && !members_removed(n, ev.entry.name))
 		(void)policy_event(n, &ev, nullptr);
-	/* Its connection may lead to where it was. */
+	/* The peer's connection may lead to an old address. */
 	if (peer_find(n, ev.entry.name) && policy_node_find(n->policy, ev.entry.name, &v))
 		(void)peer_get(n, ev.entry.name, v.node->address, v.node->port);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Names of nodes; see lookup.h. The C library asks in a thread of its own: getaddrinfo_a(3). */
+/* See lookup.h. The C library resolves names in a thread of its own: getaddrinfo_a(3). */
 #include "lookup.h"
 
 #include <errno.h>
@@ -10,17 +10,17 @@
 #include "base/sock.h"
 #include "node/core/node.h"
 
-#define LOOK_NS (20 * NSEC_PER_MSEC)
-#define ASK_SECONDS 10ULL /* less than a client waits */
+#define POLL_NS (20 * NSEC_PER_MSEC)
+#define ASK_SECONDS 10ULL /* A client waits for longer. */
 
 struct lookup {
 	struct gaicb ask;
 	struct addrinfo hints;
 	char name[ADDRESS_MAX], service[8];
 	struct node *node;
-	struct lookup *next; /* of those that were given up */
-	/* of one that is waited for */
-	void (*ended)(struct lookup *l, const struct err *e); /* e: nullptr when it is found */
+	struct lookup *next; /* This links the list given_up. */
+	/* The remaining fields serve a lookup that a caller waits for. */
+	void (*ended)(struct lookup *l, const struct err *e); /* e is nullptr if the name was found. */
 	struct loop_watch *timer;
 	uint64_t until_ns;
 	void *arg;
@@ -29,7 +29,7 @@ struct lookup {
 	uint16_t port;
 };
 
-/* What is under way cannot be cancelled and still writes to its memory, which waits here for its end. */
+/* A query under way cannot be cancelled, and still writes to its record. Such records wait here for the query's end. */
 static struct lookup *given_up;
 
 static void sweep_lookups(void)
@@ -87,7 +87,7 @@ static void check_lookups(void *arg)
 
 	l->timer = nullptr;
 	if (r == EAI_INPROGRESS && clock_mono_ns() < l->until_ns) {
-		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + LOOK_NS, check_lookups, l);
+		l->timer = loop_add_timer(l->node->loop, clock_mono_ns() + POLL_NS, check_lookups, l);
 		if (l->timer)
 			return;
 	}

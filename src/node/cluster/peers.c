@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemons of other nodes: who they are, what they say, whether they can be reached.
- * Promise: what a peer sends ends at worst its own connection; who waited for one that fails is told. Must not: call
- * into moves, offers or the policy from within peer_send().
+ * The daemons of other nodes: their records, their greetings, and whether they can be reached.
+ * Promise: what a peer sends ends at worst its own connection. The parts that waited for a peer are told when it fails.
+ * Must not: call a hook or the planner from within peer_send().
  *
- * Each side may open one connection, so two nodes may have two between them. Messages go out on our own, else on the
- * other's.
+ * Each side may open one connection, so two nodes may have two between them. Messages go out on our own, or else on the
+ * peer's.
  */
 #include "node/core/config.h"
 #include "conns.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,15 +29,16 @@
 #include "node/core/planner.h"
 
 #define PEERS_MAX 4096
-#define WAITING_MAX (1U << 20) /* bytes of messages that wait for a connection */
+#define WAITING_MAX (1U << 20) /* So many bytes of messages may wait for a connection. */
 #define PING_EVERY_NS (5 * NSEC_PER_SEC)
-#define RTT_EVERY_NS (60 * NSEC_PER_SEC) /* a node that is heard is pinged only for the time that it takes */
+#define RTT_EVERY_NS (60 * NSEC_PER_SEC) /* A peer that keeps sending is pinged only to measure the round trip. */
 #define SILENT_NS (12 * NSEC_PER_SEC)
 #define MOVED_NS (3 * NSEC_PER_SEC)
 #define BACKOFF_NS (NSEC_PER_SEC / 2)
 #define BACKOFF_MAX_NS (30 * NSEC_PER_SEC)
-#define LOOKUP_FROM 3 /* failures: then its name is asked for, too */
-#define LOOKUP_AHEAD_NS (2 * NSEC_PER_SEC) /* of a pause's end, or gossip might take each turn for the old address */
+#define LOOKUP_FROM 3 /* After so many failures, the peer's name is resolved, too. */
+/* The lookup starts so long before the backoff ends, or gossip might use each attempt for the old address. */
+#define LOOKUP_AHEAD_NS (2 * NSEC_PER_SEC)
 
 static const char *const trouble_words[] = {"up", "unreachable", "version", "key"};
 
@@ -64,7 +66,7 @@ int conn_other_key(const char *name, struct err *e)
 	    "%s does not belong to this cluster: godwit leave there, then godwit join with a token from here", name);
 }
 
-/* Notes why a peer cannot be used, and tells everyone who waited for it. */
+/* Notes why a peer cannot be used, and tells all parts that waited for it. */
 void peer_failed(struct peer *p, enum peer_trouble trouble, const struct err *e)
 {
 	struct node *n = p->node;
@@ -126,7 +128,7 @@ struct peer *peer_get(struct node *n, const char *name, const char *address, uin
 			n->hooks->address_changed(n);
 		(void)snprintf(p->address, sizeof(p->address), "%s", address);
 		p->port = port;
-		p->not_before_ns = 0; /* it has moved: what failed before says nothing */
+		p->not_before_ns = 0; /* Failures at the old address say nothing about the new one. */
 		p->moved_ns = clock_mono_ns();
 		reach_anew(p);
 	}
@@ -139,7 +141,7 @@ void peer_drop(struct peer *p)
 	struct peer **q;
 
 	for (q = &n->peers; *q != p; q = &(*q)->next)
-		;
+		assert(*q);
 	*q = p->next;
 	n->n_peers--;
 	if (p->out)
@@ -152,13 +154,28 @@ void peer_drop(struct peer *p)
 	free(p);
 }
 
+static struct conn *open_conn(const struct peer *p)
+{
+	if (p->out && p->out->state == CONN_OPEN)
+		return p->out;
+	return p->in && p->in->state == CONN_OPEN ? p->in : nullptr;
+}
+
+static unsigned reason_of_trouble(enum peer_trouble trouble)
+{
+	if (trouble == PEER_VERSION)
+		return REASON_NODE_VERSION;
+	return trouble == PEER_KEY ? REASON_NODE_KEY : REASON_NODE_UNREACHABLE;
+}
+
 bool peer_connected(const struct peer *p)
 {
-	return (p->out && p->out->state == CONN_OPEN) || (p->in && p->in->state == CONN_OPEN);
+	return open_conn(p);
 }
 
 static int dial_peer(struct peer *p, const char *address, struct err *e)
 {
+	assert(!p->out);
 	p->out = conn_dial(p->node, address, p->port, e);
 	if (!p->out)
 		return e->code;
@@ -168,9 +185,7 @@ static int dial_peer(struct peer *p, const char *address, struct err *e)
 
 int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 {
-	struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out
-			 : p->in && p->in->state == CONN_OPEN ? p->in
-							      : nullptr;
+	struct conn *c = open_conn(p);
 	struct err unused;
 
 	e = e ? e : &unused;
@@ -184,11 +199,8 @@ int peer_send(struct peer *p, const struct buf *frame, struct err *e)
 		return 0;
 	}
 	if (!p->out && clock_mono_ns() < p->not_before_ns)
-		return err_reason(e,
-				  p->trouble == PEER_VERSION ? REASON_NODE_VERSION
-				  : p->trouble == PEER_KEY   ? REASON_NODE_KEY
-							     : REASON_NODE_UNREACHABLE,
-				  -EHOSTUNREACH, "%s cannot be reached: %s", p->name, p->sentence);
+		return err_reason(e, reason_of_trouble(p->trouble), -EHOSTUNREACH, "%s cannot be reached: %s", p->name,
+				  p->sentence);
 	if (append_frame(&p->waiting, frame, e) < 0)
 		return e->code;
 	if (p->out)
@@ -266,13 +278,13 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 		return err_reason(e, REASON_PROTOCOL, -EPROTO, "%s is no name for another node", name);
 	(void)err_reason(&moved, REASON_NODE_UNREACHABLE, -ENETRESET, "%s has got another address; try again", name);
 	while (elsewhere && !c->peer && (p->out || p->in))
-		conn_fail(p->out ? p->out : p->in, &moved); /* it leads to where the node was */
+		conn_fail(p->out ? p->out : p->in, &moved); /* The connection leads to the old address. */
 	if (!c->peer && p->in)
-		conn_free(p->in); /* it has opened a newer one */
+		conn_free(p->in); /* The peer has opened a newer connection. */
 	if (!c->peer)
 		p->in = c;
 	if (!peer_connected(p))
-		reach_anew(p); /* it has been away, and may have changed */
+		reach_anew(p); /* The peer has been away, and may have changed. */
 	c->peer = p;
 	c->state = CONN_OPEN;
 	loop_remove(take_ptr(c->deadline));
@@ -298,9 +310,9 @@ static int on_hello(struct conn *c, const struct wire_peer_hello *m, struct err 
 
 uint64_t peer_trip_ns(const struct peer *p)
 {
-	const struct conn *c = p->out && p->out->state == CONN_OPEN ? p->out : p->in;
+	const struct conn *c = open_conn(p);
 
-	return c && c->state == CONN_OPEN ? link_trip_ns(c->link) : 0;
+	return c ? link_trip_ns(c->link) : 0;
 }
 
 void peer_pinged(struct peer *p, const struct wire_peer_ping *m)
@@ -374,26 +386,29 @@ static void drop_silent(struct node *n, const char *name)
 		conn_fail(p->in ? p->in : p->out, &e);
 }
 
-/* Of those that could not be used, the one whose pause has been over for longest. Gossip would come to it by chance
- * only, which may take minutes, and what was wrong may be mended. */
+/* Returns the failed peer whose backoff has been over for longest. Gossip would pick it only by chance, which may take
+ * minutes, although its fault may have been fixed. */
 static struct peer *to_try(const struct node *n, uint64_t now)
 {
 	struct peer *p, *best = nullptr;
 
-	for (p = n->peers; p; p = p->next)
-		if (p->trouble != PEER_FINE && !p->left && p->port && !p->out && !p->in && now >= p->not_before_ns &&
-		    (!best || p->not_before_ns < best->not_before_ns))
+	for (p = n->peers; p; p = p->next) {
+		bool has_failed = p->trouble != PEER_FINE && !p->out && !p->in;
+		bool is_due = !p->left && p->port && now >= p->not_before_ns;
+
+		if (has_failed && is_due && (!best || p->not_before_ns < best->not_before_ns))
 			best = p;
+	}
 	return best;
 }
 
-/* Each second time its name is asked for first: it may be in another place than it was. */
+/* Before every second attempt, the peer's name is resolved, since its address may have changed. */
 static bool ask_name(struct peer *p, uint64_t now)
 {
 	if (p->failures < LOOKUP_FROM || p->failures % 2 == 0 || address_is_loopback(p->address) ||
 	    !lookup_start(p->node, p->name))
 		return false;
-	p->not_before_ns = now + BACKOFF_MAX_NS; /* the answer comes before */
+	p->not_before_ns = now + BACKOFF_MAX_NS; /* The answer comes earlier. */
 	return true;
 }
 
@@ -405,17 +420,17 @@ static void try_at(struct peer *p, const char *address)
 		peer_failed(p, PEER_UNREACHABLE, &e);
 }
 
-/* A node whose address this one has got may have got the address of this one. */
+/* If this node has got a peer's address, the two may have swapped addresses. */
 static const char *likely_address(const struct peer *p)
 {
 	const struct node *n = p->node;
+	bool leads_here = p->port == n->port && !strcmp(p->address, n->address) && p->error == -EADDRINUSE;
 
-	return *n->old_address && p->port == n->port && !strcmp(p->address, n->address) && p->error == -EADDRINUSE
-		   ? n->old_address
-		   : p->address;
+	return *n->old_address && leads_here ? n->old_address : p->address;
 }
 
-/* One in a second: attempts to reach many silent nodes must not take the places of connections that come in. */
+/* Only one peer is tried each second, so that attempts to reach many silent nodes leave slots for incoming
+ * connections. */
 static void try_again(struct node *n, uint64_t now)
 {
 	char name[ADDRESS_MAX], found[ADDRESS_MAX];
@@ -434,7 +449,7 @@ static void try_again(struct node *n, uint64_t now)
 		try_at(p, likely_address(p));
 }
 
-/* What is sent from an address that this machine has lost reaches nobody. */
+/* Returns a connection from an address that this machine has lost, on which nothing arrives any more. */
 static struct conn *from_lost_address(const struct node *n)
 {
 	char own[ADDRESS_MAX];
@@ -464,7 +479,7 @@ void peers_new_address(struct node *n)
 	}
 }
 
-/* A connection that stands may lead to where the node was until just now: then it need not be silent for long. */
+/* After a peer has changed its address, an open connection may lead to the old one, so the timeout is shorter. */
 static bool is_silent(const struct peer *p, uint64_t now)
 {
 	return now > p->heard_ns + SILENT_NS || (p->moved_ns > p->heard_ns && now > p->moved_ns + MOVED_NS);
@@ -472,8 +487,10 @@ static bool is_silent(const struct peer *p, uint64_t now)
 
 static bool is_to_be_pinged(const struct peer *p, uint64_t now)
 {
-	return !p->ping_id && (now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns || !p->rtt_ns ||
-			       now > p->ping_ns + RTT_EVERY_NS);
+	bool is_quiet = now > p->heard_ns + PING_EVERY_NS || p->moved_ns > p->heard_ns;
+	bool lacks_round_trip = !p->rtt_ns || now > p->ping_ns + RTT_EVERY_NS;
+
+	return !p->ping_id && (is_quiet || lacks_round_trip);
 }
 
 void peers_step(struct node *n)
@@ -491,7 +508,7 @@ void peers_step(struct node *n)
 		} else if (peer_connected(p) && is_silent(p, now)) {
 			memcpy(name, p->name, sizeof(name));
 			drop_silent(n, name);
-			return; /* callbacks may have dropped any of them: the rest has its turn in a second */
+			return; /* Callbacks may have dropped any peer. The others have their turn in a second. */
 		}
 	}
 	try_again(n, now);

@@ -56,7 +56,7 @@ void peers_new_address(struct node *n); /* connections from the old one are clos
 struct peer *peer_find(const struct node *n, const char *name);
 struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port); /* nullptr: no memory */
 /* Sends one frame (nullptr: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
- * messages with it and is reported, later and from the loop, to moves_peer_lost() and offers_peer_lost(). -errno with e
+ * messages with it and is reported, later and from the loop, to the hook peer_lost. -errno with e
  * when it is hopeless at once. */
 [[nodiscard]] int peer_send(struct peer *p, const struct buf *frame, struct err *e);
 bool peer_connected(const struct peer *p);

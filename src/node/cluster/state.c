@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What survives a restart: the keys, node.json (name, address, port, settings), peers.json (who was there).
- * Promise: a crash leaves the old or the new content; what the command line says comes before what a file says. Must
- * not: fail over a damaged node.json or peers.json, which can be made anew.
+ * Stores what survives a restart: the keys, node.json (name, address, port, settings) and peers.json (known nodes).
+ * Promise: a crash leaves the old or the new content, and the command line overrides a file. Must not: fail over a
+ * damaged node.json or peers.json, which can be made anew.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -77,8 +77,7 @@ static json_t *model_text(void)
 	return json_text(model);
 }
 
-/* The best speed that was measured stays, so that a restart under load changes nothing; another processor is another
- * machine. */
+/* The best measured speed is kept, so that a restart under load changes nothing. Another processor starts afresh. */
 static void load_speed(struct node *n, const json_t *doc)
 {
 	char model[CPU_MODEL_MAX] = "", here[CPU_MODEL_MAX];
@@ -115,7 +114,7 @@ static void load_address(struct node *n, const json_t *doc)
 	n->given_unknown = !json_object_get(doc, "given");
 }
 
-/* What a node is in its cluster; stored also by one that is in none, where it means nothing. */
+/* Loads the node's name, address and port. A node in no cluster stores them too, but they mean nothing there. */
 static void load_place(struct node *n, const json_t *doc)
 {
 	json_int_t port = json_get_int(doc, "port", n->port);
@@ -218,7 +217,8 @@ void state_save_peers(const struct node *n)
 			add_node(list, v.node->name, v.node->address, v.node->port);
 	for (const struct absent *a = n->absent; a; a = a->next)
 		add_node(absent, a->name, a->address, a->port);
-	for (const struct peer *p = n->peers; p; p = p->next) /* of the last run, and not met in this one */
+	/* Some peers of the last run have not been met in this one. */
+	for (const struct peer *p = n->peers; p; p = p->next)
 		if (!p->left && !policy_node_find(n->policy, p->name, &v))
 			add_node(absent, p->name, p->address, p->port);
 	if (save_json(n, "peers.json", json_pack("{s:o, s:o}", "nodes", list, "absent", absent)) < 0)
@@ -233,7 +233,7 @@ static uint16_t read_node(json_t *v, char name[static NODE_NAME_MAX + 1], char a
 	return (uint16_t)json_get_int(v, "port", 0);
 }
 
-/* Nodes of the last run: each is greeted, and what it answers makes it known to the policy. */
+/* Each node of the last run is pinged, and its answer makes it known to the planner. */
 void state_load_peers(struct node *n)
 {
 	json_t *doc = load_json(n, "peers.json", "the node waits until another one finds it"), *v;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* [node] compress, for all programs that open links. They outlive daemons, and some have no connection to one; hence a
- * file, LINK_COMPRESS_FILE. */
+/* Publishes the setting [node] compress in LINK_COMPRESS_FILE. The programs that open links outlive daemons, and some
+ * have no connection to one. */
 #ifndef GODWIT_NODE_COMPRESS_H
 #define GODWIT_NODE_COMPRESS_H
 
@@ -8,7 +8,8 @@
 
 struct node;
 
-[[nodiscard]] int compress_open(struct node *n, struct err *e); /* while there is the right to make a file */
+/* Creates the file, so the daemon must still be root. */
+[[nodiscard]] int compress_open(struct node *n, struct err *e);
 void compress_tell(const struct node *n);
 
 #endif

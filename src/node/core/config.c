@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The command line of godwitd, and what goes with it.
+ * Parses the command line of godwitd, and the values that it shares with the configuration file.
  * Promise: every wrong option is refused with a sentence that names it. Must not: touch files or the system.
  */
 #include <ctype.h>
@@ -30,15 +30,18 @@ int config_parse_milli(const char *text, uint32_t *ret)
 	return 0;
 }
 
-/* Reads "12" or "1.5" and the blanks behind it; nullptr: there is no number. "1.500" may be meant as 1500. */
+/* Reads "12" or "1.5" and the blanks after it. Returns nullptr if there is no number, and for "1.500", which may mean
+ * 1500. */
 static const char *read_number(const char *text, long double *ret)
 {
-	size_t whole = strspn(text, "0123456789"),
-	       part = text[whole] == '.' ? strspn(text + whole + 1, "0123456789") : 0;
+	size_t whole = strspn(text, "0123456789"), decimals = 0, n = whole;
 	char digits[32];
-	size_t n = whole + (part ? part + 1 : 0);
 
-	if (!whole || part > 2 || n >= sizeof(digits))
+	if (text[whole] == '.')
+		decimals = strspn(text + whole + 1, "0123456789");
+	if (decimals)
+		n += 1 + decimals;
+	if (!whole || decimals > 2 || n >= sizeof(digits))
 		return nullptr;
 	(void)snprintf(digits, sizeof(digits), "%.*s", (int)n, text);
 	*ret = strtold(digits, nullptr);
@@ -79,7 +82,8 @@ int config_parse_seconds(const char *text, uint32_t *ret)
 		if (!n || n + 3 > sizeof(word))
 			return -EINVAL;
 		(void)snprintf(word, sizeof(word), " %.*s ", (int)n, text);
-		while (i < ARRAY_SIZE(units) && !strstr(units[i].words, word)) /* not M, which is a month elsewhere */
+		/* Case counts: M is a month elsewhere. */
+		while (i < ARRAY_SIZE(units) && !strstr(units[i].words, word))
 			i++;
 		if (i == ARRAY_SIZE(units))
 			return -EINVAL;
@@ -92,25 +96,25 @@ int config_parse_seconds(const char *text, uint32_t *ret)
 	return 0;
 }
 
-/* A number alone is a port to its writer, and an address to the resolver. */
+/* A bare number is refused, since its writer means a port while the resolver takes it for an address. */
 bool config_address_ok(const char *text)
 {
 	const char *colon = strchr(text, ':');
+	bool is_number = *text && !text[strspn(text, "0123456789")];
+	bool has_port = colon && !strchr(colon + 1, ':');
 
-	return !strpbrk(text, " \t,;/*[]=") && (!*text || text[strspn(text, "0123456789")]) &&
-	       (!colon || strchr(colon + 1, ':'));
+	return !strpbrk(text, " \t,;/*[]=") && !is_number && !has_port;
 }
 
 bool config_name_ok(const char *name)
 {
 	size_t n = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+	bool is_well_formed = n > 0 && n < NODE_NAME_MAX && !name[n] && isalnum((unsigned char)*name);
 
-	/* The words that stand for a node elsewhere are no names. */
-	return n > 0 && n < NODE_NAME_MAX && !name[n] && isalnum((unsigned char)*name) && strcmp(name, "home") != 0 &&
-	       strcmp(name, "best") != 0;
+	/* The words "home" and "best" stand for a node in commands. */
+	return is_well_formed && strcmp(name, "home") != 0 && strcmp(name, "best") != 0;
 }
 
-/* "ADDR", "ADDR:PORT", "[V6]:PORT", "V6" or ":PORT". */
 int config_parse_listen(struct node_config *c, const char *text)
 {
 	const char *colon = strrchr(text, ':'), *end;
@@ -124,14 +128,16 @@ int config_parse_listen(struct node_config *c, const char *text)
 		colon = end[1] ? end + 1 : nullptr;
 		n = (size_t)(end - ++text);
 	} else {
-		if (colon && strchr(text, ':') != colon) /* a bare IPv6 address */
+		if (colon && strchr(text, ':') != colon) /* A bare IPv6 address has no port. */
 			colon = nullptr;
 		n = colon ? (size_t)(colon - text) : strlen(text);
 	}
 	if (n >= sizeof(c->listen))
 		return -EINVAL;
 	if (colon) {
-		port = isdigit((unsigned char)colon[1]) ? strtoul(colon + 1, (char **)&end, 10) : 0;
+		if (!isdigit((unsigned char)colon[1]))
+			return -EINVAL;
+		port = strtoul(colon + 1, (char **)&end, 10);
 		if (!port || port > 65535 || *end)
 			return -EINVAL;
 		c->port = (uint16_t)port;
@@ -178,11 +184,15 @@ static int set_option(struct node_config *c, int opt, const char *arg)
 	case 'r':
 		return copy_option(c->run_dir, sizeof(c->run_dir) - 32, arg);
 	case 'n':
-		return config_name_ok(arg) ? copy_option(c->name, sizeof(c->name), arg) : -EINVAL;
+		if (!config_name_ok(arg))
+			return -EINVAL;
+		return copy_option(c->name, sizeof(c->name), arg);
 	case 'l':
 		return config_parse_listen(c, arg);
 	case 'a':
-		return config_address_ok(arg) ? copy_option(c->advertise, sizeof(c->advertise), arg) : -EINVAL;
+		if (!config_address_ok(arg))
+			return -EINVAL;
+		return copy_option(c->advertise, sizeof(c->advertise), arg);
 	case 'c':
 		return config_parse_milli(arg, &c->cpus_milli);
 	case 'm':
@@ -193,7 +203,9 @@ static int set_option(struct node_config *c, int opt, const char *arg)
 	case 'R':
 		return copy_option(c->record, sizeof(c->record), arg);
 	case 'f':
-		c->ready_fd = isdigit((unsigned char)*arg) ? (int)strtol(arg, &end, 10) : -1;
+		if (!isdigit((unsigned char)*arg))
+			return -EINVAL;
+		c->ready_fd = (int)strtol(arg, &end, 10);
 		return c->ready_fd >= 0 && !*end ? 0 : -EINVAL;
 	case 'C':
 		c->file_given = true;
@@ -285,7 +297,7 @@ static void log_mistake(void *arg, const char *file, unsigned line, const char *
 		(void)err_reason(first, REASON_CONFIG, -EINVAL, "%s: %s", file, sentence);
 }
 
-/* Only for --check-config: a running daemon does not wait for the name service. */
+/* This runs only for --check-config, since a running daemon does not wait for the name service. */
 static void warn_of_groups(const struct settings *s)
 {
 	char list[WORDS_MAX], group[WORDS_NAME_MAX], *word, *save = nullptr;
@@ -315,5 +327,5 @@ void config_merge(struct node_config *c, const struct settings *s)
 	if (!*c->advertise)
 		(void)snprintf(c->advertise, sizeof(c->advertise), "%s", s->node_advertise.text);
 	if (!*c->listen && !c->port && *s->node_listen.text)
-		(void)!config_parse_listen(c, s->node_listen.text); /* it was tried when the file was read */
+		(void)!config_parse_listen(c, s->node_listen.text); /* The value was checked when the file was read. */
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The control socket: see control.h.
- * Promise: within one connection, a request is begun only when the one before it has been answered. Requests are begun,
- * and connections ended, by the loop alone: who answers one may go on with whatever it has in hand. Each round of the
- * loop begins one request, and users take turns. What a request costs does not depend on the number of clients.
- * Must not: block, or trust anything in a request but the kernel's word about who sent it.
+ * See control.h.
+ * Promise: within one connection, a request starts only after the previous one has been answered. Only the loop starts
+ * requests and ends connections, so an answer invalidates nothing that its caller holds. Each round of the loop starts
+ * one request, and users take turns. The cost of a request does not depend on the number of clients.
+ * Must not: block, or trust anything about a request except the sender's credentials from the kernel.
  */
 #include "control.h"
 
@@ -30,50 +30,50 @@
 #include "json.h"
 
 enum client_state {
-	CLIENT_READS, /* no whole request is there */
-	CLIENT_READY, /* one is, or the next part of an answer, and waits for its turn */
-	CLIENT_BUSY, /* one is being done */
-	CLIENT_LOST, /* the loop is to end the connection */
+	CLIENT_READS, /* No complete request has arrived. */
+	CLIENT_READY, /* A request, or the next part of an answer, waits for its turn. */
+	CLIENT_BUSY, /* A request is being served. */
+	CLIENT_LOST, /* The loop will end the connection. */
 };
 
 TAILQ_HEAD(client_list, control_client);
 
-struct control_user { /* one who has clients */
+struct control_user { /* A user has this record while they have clients. */
 	struct control_user *next;
 	uid_t uid;
 	unsigned n_clients, n_queued; /* The second number is part of the first. */
 	size_t bytes; /* The buffers of these clients take so much. */
 	struct client_list ready;
-	uint64_t turn; /* when a request of his was begun last */
+	uint64_t turn; /* The user's last request started in this turn. */
 };
 
 struct control_client {
 	struct control *control;
 	struct control_user *user;
-	TAILQ_ENTRY(control_client) link; /* It is in the list of its state: list_of(). */
+	TAILQ_ENTRY(control_client) link; /* The client is in the list of its state: see list_of(). */
 	struct loop_watch *watch, *deadline;
-	struct request *busy; /* the one that is being done */
+	struct request *busy; /* This request is being served; nullptr: none is. */
 	struct buf in, out;
 	int fd;
 	pid_t pid;
 	enum client_state state;
-	bool ended; /* nothing more will come, but answers may still go */
-	uint64_t silent_ns; /* since when it has been in CLIENT_READS */
-	size_t bytes; /* So much of its user's sum is its own. */
-	bool queued; /* Its request is a waiting job. */
+	bool ended; /* No more input will come, but answers may still be sent. */
+	uint64_t silent_ns; /* The client entered CLIENT_READS at this time. */
+	size_t bytes; /* The client's buffers add so much to its user's sum. */
+	bool queued; /* The client's request is a waiting job. */
 };
 
 struct control {
 	struct loop *loop;
 	struct loop_watch *watch;
-	struct loop_watch *turns; /* of a descriptor that is always readable: watched while there is something to do */
+	struct loop_watch *turns; /* This watch of an always readable descriptor is enabled while there is work. */
 	const struct control_method *methods;
 	void *data;
 	const char *interface;
 	struct client_list reading, busy, lost;
 	struct control_user *users;
-	unsigned n_clients, n_queued, places; /* Root has a few more places. */
-	uint64_t turn; /* requests begun */
+	unsigned n_clients, n_queued, slots; /* Root gets a few more slots. */
+	uint64_t turn; /* So many turns have been given. */
 	uid_t admin;
 	int fd, turns_fd;
 };
@@ -87,7 +87,7 @@ static struct control_user *user_find(const struct control *c, uid_t uid)
 	return u;
 }
 
-/* One client more. nullptr: out of memory. */
+/* Counts one more client of the user. Returns nullptr if memory is short. */
 static struct control_user *user_enter(struct control *c, uid_t uid)
 {
 	struct control_user *u = user_find(c, uid);
@@ -108,6 +108,7 @@ static void user_leave(struct control *c, struct control_user *u)
 {
 	struct control_user **p;
 
+	assert(u->n_clients);
 	if (--u->n_clients)
 		return;
 	assert(!u->n_queued && !u->bytes && TAILQ_EMPTY(&u->ready));
@@ -137,11 +138,12 @@ static struct client_list *list_of(const struct control_client *c)
 	}
 }
 
-/* Puts the client at the end of the list of that state. */
+/* Moves the client to the end of the list of that state. */
 static void client_enter(struct control_client *c, enum client_state state)
 {
 	struct client_list *from = list_of(c), *to;
 
+	assert(c->state != CLIENT_LOST || state == CLIENT_LOST);
 	TAILQ_REMOVE(from, c, link);
 	c->state = state;
 	to = list_of(c);
@@ -150,13 +152,14 @@ static void client_enter(struct control_client *c, enum client_state state)
 
 static void client_count_bytes(struct control_client *c)
 {
+	assert(c->user->bytes >= c->bytes);
 	c->user->bytes -= c->bytes;
 	c->bytes = c->in.cap + c->out.cap;
 	c->user->bytes += c->bytes;
 }
 
-/* Do the clients of its user leave too much lying? Asked only of one that has something lying itself. */
-static bool user_hoards(struct control_client *c)
+/* Returns true if the buffers of the user's clients exceed their limit. Only a client with buffered data is checked. */
+static bool user_exceeds_bytes(struct control_client *c)
 {
 	client_count_bytes(c);
 	return c->user->bytes > CONTROL_USER_BYTES;
@@ -164,17 +167,20 @@ static bool user_hoards(struct control_client *c)
 
 static void client_leave_queue(struct control_client *c)
 {
+	assert(c->user->n_queued >= c->queued && c->control->n_queued >= c->user->n_queued);
 	c->user->n_queued -= c->queued;
 	c->control->n_queued -= c->queued;
 	c->queued = false;
 }
 
-/* Ends the connection; the request that is being done lives on without a client. For the loop's own calls only. */
+/* Ends the connection. A request that is being served lives on without a client. Only the loop's callbacks may call
+ * this. */
 static void client_end(struct control_client *c)
 {
 	struct request *req = take_ptr(c->busy);
 	struct client_list *list = list_of(c);
 
+	assert(!req || req->client == c);
 	TAILQ_REMOVE(list, c, link);
 	client_leave_queue(c);
 	c->user->bytes -= c->bytes;
@@ -193,7 +199,7 @@ static void client_end(struct control_client *c)
 		req->gone(req, req->gone_arg);
 }
 
-static void client_late(void *arg)
+static void on_request_timeout(void *arg)
 {
 	struct control_client *c = arg;
 
@@ -201,34 +207,50 @@ static void client_late(void *arg)
 	client_end(c);
 }
 
-/* Finds out what it waits for, after anything has changed. */
+static enum client_state state_due(const struct control_client *c)
+{
+	if (c->state == CLIENT_LOST)
+		return CLIENT_LOST;
+	if (c->busy)
+		return c->busy->part ? CLIENT_READY : CLIENT_BUSY;
+	if (c->in.len && memchr(buf_head(&c->in), 0, c->in.len))
+		return CLIENT_READY;
+	return c->ended && !c->out.len ? CLIENT_LOST : CLIENT_READS;
+}
+
+/* No input is read until a request has been answered, so the client's socket buffer bounds what it can send. */
+static uint32_t events_wanted(const struct control_client *c)
+{
+	uint32_t events = 0;
+
+	if (c->out.len && c->state != CLIENT_LOST)
+		events |= EPOLLOUT;
+	if (c->state == CLIENT_READS && !c->ended)
+		events |= EPOLLIN;
+	return events;
+}
+
+/* Updates the client's state, deadline and watch after any change. */
 static void client_settle(struct control_client *c)
 {
 	struct control *k = c->control;
-	bool begun = c->in.len > 0;
-	enum client_state state = c->state == CLIENT_LOST ? CLIENT_LOST
-				  : c->busy               ? (c->busy->part ? CLIENT_READY : CLIENT_BUSY)
-				  : begun && memchr(buf_head(&c->in), 0, c->in.len) ? CLIENT_READY
-				  : c->ended && !c->out.len                         ? CLIENT_LOST
-										    : CLIENT_READS;
+	enum client_state state = state_due(c);
 
 	if (state == CLIENT_READS && c->state != CLIENT_READS)
 		c->silent_ns = clock_mono_ns();
 	if (state != c->state)
 		client_enter(c, state);
 	client_count_bytes(c);
-	if (state != CLIENT_READS || !begun)
+	if (state != CLIENT_READS || !c->in.len)
 		loop_remove(take_ptr(c->deadline));
 	else if (!c->deadline)
-		c->deadline = loop_add_timer(k->loop, clock_mono_ns() + CONTROL_REQUEST_NS, client_late, c);
-	/* Until a request has been answered no more input is read: the client's socket buffer is its bound. */
-	(void)!loop_set_events(c->watch, (c->out.len && state != CLIENT_LOST ? EPOLLOUT : 0) |
-					     (state == CLIENT_READS && !c->ended ? EPOLLIN : 0));
+		c->deadline = loop_add_timer(k->loop, clock_mono_ns() + CONTROL_REQUEST_NS, on_request_timeout, c);
+	(void)!loop_set_events(c->watch, events_wanted(c));
 	if (state == CLIENT_READY || state == CLIENT_LOST)
 		(void)!loop_set_events(k->turns, EPOLLIN);
 }
 
-/* Sends what the socket takes. */
+/* Sends as much as the socket takes. */
 static void client_flush(struct control_client *c)
 {
 	ssize_t n;
@@ -246,7 +268,7 @@ static void client_flush(struct control_client *c)
 	}
 	if (!c->out.len)
 		buf_release(&c->out);
-	else if (user_hoards(c))
+	else if (user_exceeds_bytes(c))
 		client_enter(c, CLIENT_LOST);
 	client_settle(c);
 }
@@ -262,12 +284,13 @@ static void client_send(struct control_client *c, json_t *msg)
 	client_flush(c);
 }
 
-/* Sends the last answer of a request. The next one of its client has its turn later. */
+/* Sends the final answer to a request. The client's next request has its turn later. */
 static void req_finish(struct request *req, json_t *msg)
 {
 	struct control_client *c = req->client;
 	bool silent = !c || req->oneway;
 
+	assert(!c || c->busy == req);
 	json_decref(req->params);
 	free(req);
 	if (c) {
@@ -296,20 +319,24 @@ void req_reply(struct request *req, json_t *reply)
 void req_write(struct request *req, const void *p, size_t n)
 {
 	struct control_client *c = req->client;
+	bool is_wanted = c && !req->oneway && c->state != CLIENT_LOST;
 
-	if (c && !req->oneway && c->state != CLIENT_LOST && (!p || buf_append(&c->out, p, n) < 0))
+	if (is_wanted && (!p || buf_append(&c->out, p, n) < 0))
 		client_enter(c, CLIENT_LOST);
 }
 
 void req_go_on(struct request *req, void (*part)(struct request *req, void *gone_arg))
 {
+	assert(req->client && part);
 	req->part = part;
 	client_flush(req->client);
 }
 
 int req_socket(const struct request *req)
 {
-	return !req->client || req->oneway ? -EPIPE : req->client->out.len ? -EAGAIN : req->client->fd;
+	if (!req->client || req->oneway)
+		return -EPIPE;
+	return req->client->out.len ? -EAGAIN : req->client->fd;
 }
 
 void req_answered(struct request *req)
@@ -361,20 +388,24 @@ void req_invalid(struct request *req, const char *parameter)
 	req_error(req, "org.varlink.service.InvalidParameter", json_pack("{s:s}", "parameter", parameter));
 }
 
+static int refuse_job(struct request *req, unsigned waiting, const char *whose)
+{
+	req_refuse(req, REASON_NODE_FULL,
+		   "%u jobs%s are waiting on this node, which is the limit. Try again when some have begun", waiting,
+		   whose);
+	return -EBUSY;
+}
+
 int req_join_queue(struct request *req)
 {
 	struct control_client *c = req->client;
-	bool own;
 
 	if (!c || c->queued)
 		return 0;
-	own = c->user->n_queued >= c->control->places * 3 / 4;
-	if (own || c->control->n_queued >= c->control->places * 7 / 8) {
-		req_refuse(req, REASON_NODE_FULL,
-			   "%u jobs%s are waiting on this node, which is the limit. Try again when some have begun",
-			   own ? c->user->n_queued : c->control->n_queued, own ? " of yours" : "");
-		return -EBUSY;
-	}
+	if (c->user->n_queued >= c->control->slots * 3 / 4)
+		return refuse_job(req, c->user->n_queued, " of yours");
+	if (c->control->n_queued >= c->control->slots * 7 / 8)
+		return refuse_job(req, c->control->n_queued, "");
 	c->queued = true;
 	c->user->n_queued++;
 	c->control->n_queued++;
@@ -512,12 +543,13 @@ static void req_dispatch(struct control *c, struct request *req, const char *met
 		m->fn(req);
 }
 
-/* Makes a request from a message and begins it. -errno: the connection is to end. */
+/* Makes a request from a message and starts it. After an error, the connection must end. */
 static int client_request(struct control_client *c, json_t *msg)
 {
 	json_t *params = json_object_get(msg, "parameters");
 	struct request *req;
 
+	assert(c->state == CLIENT_READY && !c->busy);
 	if (params && !json_is_object(params) && !json_is_null(params))
 		return -EBADMSG;
 	req = calloc(1, sizeof(*req));
@@ -536,7 +568,7 @@ static int client_request(struct control_client *c, json_t *msg)
 	return 0;
 }
 
-/* Begins the request that is there. */
+/* Starts the first request in the client's input. */
 static void client_serve(struct control_client *c)
 {
 	json_t *msg = nullptr;
@@ -551,7 +583,7 @@ static void client_serve(struct control_client *c)
 		client_end(c);
 }
 
-/* Whose turn is it? Of the users who wait the one who was served the longest ago, and of his clients the first. */
+/* Returns the first ready client of the user who was served longest ago. */
 static struct control_client *next_client(const struct control *c)
 {
 	const struct control_user *best = nullptr;
@@ -566,6 +598,7 @@ static void take_part(struct control_client *c)
 {
 	void (*part)(struct request *req, void *gone_arg) = c->busy->part;
 
+	assert(part);
 	c->busy->part = nullptr;
 	part(c->busy, c->busy->gone_arg);
 }
@@ -585,14 +618,13 @@ static void control_turn(void *arg, int fd, uint32_t events)
 		return;
 	}
 	k->user->turn = ++c->turn;
-	client_enter(k, CLIENT_READY); /* Its next part comes after the others. */
+	client_enter(k, CLIENT_READY); /* The client's next part comes after the user's other clients. */
 	if (k->busy)
 		take_part(k);
 	else
 		client_serve(k);
 }
 
-/* Reads what there is. */
 static void client_read(struct control_client *c)
 {
 	uint8_t *p = buf_reserve(&c->in, 4096);
@@ -601,7 +633,7 @@ static void client_read(struct control_client *c)
 	if (n >= 0) {
 		c->ended = n == 0;
 		buf_commit(&c->in, (size_t)n);
-		if (c->in.len >= 4096 && user_hoards(c))
+		if (c->in.len >= 4096 && user_exceeds_bytes(c))
 			client_enter(c, CLIENT_LOST);
 	} else if (!p || (errno != EAGAIN && errno != EINTR)) {
 		client_enter(c, CLIENT_LOST);
@@ -614,7 +646,8 @@ static void client_event(void *arg, int fd, uint32_t events)
 	struct control_client *c = arg;
 
 	if (events & (EPOLLERR | EPOLLHUP)) {
-		if (c->state != CLIENT_READY) /* what it has asked for is begun, also when it does not wait for it */
+		/* A complete request starts even if its client does not wait for the answer. */
+		if (c->state != CLIENT_READY)
 			client_end(c);
 		return;
 	}
@@ -624,7 +657,7 @@ static void client_event(void *arg, int fd, uint32_t events)
 		client_read(c);
 }
 
-/* The connection that can be spared for one more of this user: one that asks nothing, of whoever has the most. */
+/* Returns a connection that may be closed for a new one of this user: an idle one of the user who has the most. */
 static struct control_client *spare_client(const struct control *c, uid_t uid)
 {
 	uint64_t until = clock_mono_ns() - CONTROL_SILENT_NS;
@@ -633,8 +666,9 @@ static struct control_client *spare_client(const struct control *c, uid_t uid)
 
 	for (k = TAILQ_FIRST(&c->reading); k; k = TAILQ_NEXT(k, link)) {
 		unsigned n = user_connections(k->user);
+		bool is_idle = !k->in.len && !k->out.len && k->silent_ns <= until;
 
-		if (k->in.len || k->out.len || k->silent_ns > until || n < most)
+		if (!is_idle || n < most)
 			continue;
 		if (n > most || (best && k->silent_ns < best->silent_ns))
 			best = k;
@@ -643,15 +677,15 @@ static struct control_client *spare_client(const struct control *c, uid_t uid)
 	return best;
 }
 
-/* Is there a place for one more connection of this user? */
-static bool make_place(struct control *c, uid_t uid)
+/* Returns true if there is a slot for one more connection of this user, perhaps after closing an idle one. */
+static bool make_slot(struct control *c, uid_t uid)
 {
 	unsigned more = uid == 0 ? CONTROL_CLIENTS_ROOT : 0;
 	struct control_client *k;
 
 	if (uid != 0 && user_connections(user_find(c, uid)) >= CONTROL_CLIENTS_PER_USER)
 		return false;
-	if (c->n_clients < c->places + more && c->n_clients - c->n_queued < CONTROL_CLIENTS_MAX + more)
+	if (c->n_clients < c->slots + more && c->n_clients - c->n_queued < CONTROL_CLIENTS_MAX + more)
 		return true;
 	k = spare_client(c, uid);
 	if (k)
@@ -670,7 +704,7 @@ static void control_accept(void *arg, int fd, uint32_t events)
 
 	if (s < 0 || sock_peer_cred(s, &pid, &uid, &gid) < 0)
 		return;
-	if (!make_place(c, uid))
+	if (!make_slot(c, uid))
 		return;
 	k = calloc(1, sizeof(*k));
 	if (!k)
@@ -679,7 +713,8 @@ static void control_accept(void *arg, int fd, uint32_t events)
 	    .control = c, .user = user_enter(c, uid), .fd = s, .pid = pid, .silent_ns = clock_mono_ns()};
 	buf_init(&k->in, CONTROL_REQUEST_MAX + 4096);
 	buf_init(&k->out, CONTROL_REPLY_MAX);
-	k->watch = k->user ? loop_add_fd(c->loop, s, EPOLLIN, client_event, k) : nullptr;
+	if (k->user)
+		k->watch = loop_add_fd(c->loop, s, EPOLLIN, client_event, k);
 	if (!k->watch) {
 		if (k->user)
 			user_leave(c, k->user);
@@ -693,7 +728,12 @@ static void control_accept(void *arg, int fd, uint32_t events)
 
 static struct control_client *any_client(const struct control *c)
 {
-	return TAILQ_FIRST(&c->lost) ?: TAILQ_FIRST(&c->busy) ?: TAILQ_FIRST(&c->reading) ?: next_client(c);
+	const struct client_list *lists[] = {&c->lost, &c->busy, &c->reading};
+
+	for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+		if (!TAILQ_EMPTY(lists[i]))
+			return TAILQ_FIRST(lists[i]);
+	return next_client(c);
 }
 
 void control_free(struct control *c)
@@ -702,6 +742,7 @@ void control_free(struct control *c)
 		return;
 	while (c->n_clients)
 		client_end(any_client(c));
+	assert(!c->users && !c->n_queued);
 	loop_remove(c->watch);
 	loop_remove(c->turns);
 	if (c->fd >= 0)
@@ -723,7 +764,7 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 	*c = (struct control){
 	    .loop = loop, .methods = methods, .data = data, .interface = interface, .admin = admin, .turns_fd = -1};
 	(void)getrlimit(RLIMIT_NOFILE, &files);
-	c->places = (unsigned)MIN(files.rlim_cur / 2, CONTROL_PLACES_MAX);
+	c->slots = (unsigned)MIN(files.rlim_cur / 2, CONTROL_SLOTS_MAX);
 	TAILQ_INIT(&c->reading);
 	TAILQ_INIT(&c->busy);
 	TAILQ_INIT(&c->lost);
@@ -735,7 +776,8 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 	}
 	c->turns_fd = eventfd(1, EFD_CLOEXEC | EFD_NONBLOCK);
 	c->watch = loop_add_fd(loop, c->fd, EPOLLIN, control_accept, c);
-	c->turns = c->turns_fd < 0 ? nullptr : loop_add_fd(loop, c->turns_fd, 0, control_turn, c);
+	if (c->turns_fd >= 0)
+		c->turns = loop_add_fd(loop, c->turns_fd, 0, control_turn, c);
 	if (!c->watch || !c->turns) {
 		control_free(c);
 		return err_set(e, -ENOMEM, "out of memory");
@@ -746,7 +788,7 @@ int control_open(struct loop *loop, const char *path, const struct control_metho
 
 void control_hold(struct control *c, bool held)
 {
-	(void)!loop_set_events(c->watch, held ? 0 : EPOLLIN); /* changing a watch takes no memory */
+	(void)!loop_set_events(c->watch, held ? 0 : EPOLLIN); /* Changing a watch takes no memory. */
 }
 
 unsigned control_clients(const struct control *c)

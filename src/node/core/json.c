@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include "base/cleanup.h"
 #include "base/text.h"
 #include "wire/reasons.h"
@@ -40,7 +41,7 @@ size_t json_shorten(json_t *list, size_t max)
 	while (kept && (bytes = json_dumpb(list, nullptr, 0, JSON_COMPACT)) > max) {
 		size_t fits = (size_t)((double)kept * (double)max / (double)bytes);
 
-		for (fits = fits < kept ? fits : kept - 1; kept > fits; kept--)
+		for (fits = MIN(fits, kept - 1); kept > fits; kept--)
 			(void)json_array_remove(list, kept - 1);
 	}
 	return n - kept;

@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/sock.h"
 
-#define WAIT_SECONDS 30 /* counted one by one, as the whole node may have been stopped */
+#define WAIT_SECONDS 30 /* The seconds are counted one by one, as the whole node may have been stopped. */
 
 static int lose(struct node *n, const char *what, struct err *e)
 {
@@ -80,7 +80,7 @@ int64_t key_monitor_ask(struct node *n, const struct buf *frame, int fd, struct 
 	return done->result;
 }
 
-/* Not by NODE_FRAME(): TLS may ask in the midst of sending that. */
+/* This does not use NODE_FRAME(), since TLS may want a signature while that buffer is being sent. */
 static int sign(void *arg, const void *p, size_t len, uint8_t ret[static LINK_SIGNATURE_SIZE])
 {
 	_cleanup_(buf_release) struct buf frame = {0};
@@ -100,10 +100,10 @@ static int sign(void *arg, const void *p, size_t len, uint8_t ret[static LINK_SI
 int key_monitor_load(struct node *n, struct err *e)
 {
 	struct keys *keys = nullptr;
-	int r = n->keys_fd < 0
-		    ? 0
-		    : (int)key_monitor_ask(n, NODE_FRAME(n, keys_load, &(struct wire_keys_load){0}), -1, nullptr, e);
+	int r = 0;
 
+	if (n->keys_fd >= 0)
+		r = (int)key_monitor_ask(n, NODE_FRAME(n, keys_load, &(struct wire_keys_load){0}), -1, nullptr, e);
 	if (r == 0)
 		r = keys_load_public(&keys, n->cfg.state_dir, (struct link_signer){sign, n}, e);
 	if (r < 0)

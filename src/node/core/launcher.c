@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The daemon's connection to godwit-launcher.
- * Promise: every request is answered once, at the latest when its deadline has passed or the launcher is lost; an agent
- * or executor that comes too late for its request is ended. Must not: wait for the launcher, nor end a late shepherd:
- * it may have got another order meanwhile, and hold its process.
+ * Promise: every request is answered once, at the latest at its deadline or when the launcher is lost. An agent or
+ * executor that comes too late for its request is killed. Must not: wait for the launcher, or kill a late shepherd,
+ * which may have got another order meanwhile and hold its process.
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,15 +29,15 @@ struct launch {
 	struct node *node;
 	struct loop_watch *deadline;
 	uint64_t id;
-	bool stays; /* the helper is not ended although nobody waits */
-	launch_fn fn; /* nullptr: nobody waits any more */
+	bool stays; /* The helper is not killed when no callback waits for it. */
+	launch_fn fn; /* nullptr: the request was forgotten, or has timed out. */
 	void *arg;
 };
 
 struct launcher {
 	int fd; /* -1: not connected */
 	struct loop_watch *watch, *retry;
-	struct launch *launches; /* that have no answer yet */
+	struct launch *launches; /* These requests have no answer yet. */
 };
 
 struct launcher *launcher_new(void)
@@ -54,7 +55,7 @@ static void launch_end(struct launch *l, pid_t pid, const struct err *e)
 	struct launch **p;
 
 	for (p = &n->launcher->launches; *p != l; p = &(*p)->next)
-		;
+		assert(*p);
 	*p = l->next;
 	loop_remove(l->deadline);
 	if (l->fn)
@@ -92,6 +93,18 @@ static void lose_launcher(struct node *n)
 	n->launcher->retry = loop_add_timer(n->loop, clock_mono_ns() + RETRY_NS, on_retry, n);
 }
 
+static unsigned reason_of_error(int error)
+{
+	switch (error) {
+	case -ENOTSUP:
+		return REASON_NODE_NO_KERNEL;
+	case -ESRCH:
+		return REASON_NO_SUCH_PROCESS;
+	default:
+		return REASON_INTERNAL;
+	}
+}
+
 static void launcher_event(void *arg, int fd, uint32_t events)
 {
 	struct node *n = arg;
@@ -123,11 +136,8 @@ static void launcher_event(void *arg, int fd, uint32_t events)
 		;
 	if (m.error) {
 		int error = wire_errno(m.error);
-		unsigned reason = error == -ENOTSUP ? REASON_NODE_NO_KERNEL
-				  : error == -ESRCH ? REASON_NO_SUCH_PROCESS
-						    : REASON_INTERNAL;
 
-		(void)err_reason(&e, reason, error, "launcher");
+		(void)err_reason(&e, reason_of_error(error), error, "launcher");
 		wire_str_copy(e.text, sizeof(e.text), m.sentence);
 	}
 	if (l)
@@ -138,6 +148,7 @@ void launcher_connect(struct node *n)
 {
 	char path[300];
 
+	assert(!launcher_there(n) && !n->launcher->watch);
 	(void)snprintf(path, sizeof(path), "%s/launcher.sock", n->cfg.run_dir);
 	n->launcher->fd = sock_connect_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, nullptr);
 	if (n->launcher->fd >= 0)
@@ -185,14 +196,14 @@ static void on_timeout(void *arg)
 	struct err e = {0};
 
 	l->deadline = nullptr;
-	l->fn = nullptr; /* it stays, so that a helper that comes after all is ended */
+	l->fn = nullptr; /* The record stays, so that a helper that comes after all is killed. */
 	if (!fn)
 		return;
 	(void)err_reason(&e, REASON_TIMEOUT, -ETIMEDOUT, "the launcher did not answer");
 	fn(l->node, l->arg, 0, &e);
 }
 
-/* frame: the request, with id in it. fd: goes with it; -1: none. */
+/* Sends the request `frame`, which contains `id`, together with fd unless that is -1. */
 static struct launch *send_request(struct node *n, uint64_t id, const struct buf *frame, int fd, launch_fn fn,
 				   void *arg, struct err *e)
 {
@@ -282,6 +293,6 @@ void launch_kill(struct node *n, pid_t pid)
 {
 	struct wire_launch_kill m = {.id = 0, .pid = pid};
 
-	/* Without a launcher nobody can end it; but then it ends by itself when its link does not come. */
+	/* Without a launcher the helper cannot be killed, but it exits by itself when its link does not come. */
 	launcher_tell(n, NODE_FRAME(n, launch_kill, &m));
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemon's state. Each part has a header of its own; what only one of them needs is behind a pointer.
- * Promise: everything runs in one thread, in the callbacks of one loop; no function of a part blocks, except
- * key_monitor.c. Must not: be included by anything outside src/node.
+ * The daemon's state. Each part has a header of its own, and keeps its private state behind a pointer.
+ * Promise: everything runs in one thread, in the callbacks of one loop, and only key_monitor.c blocks. Must not: be
+ * included by anything outside src/node.
  */
 #ifndef GODWIT_NODE_NODE_H
 #define GODWIT_NODE_NODE_H
@@ -27,35 +27,35 @@ struct node {
 	struct loop *loop;
 	const struct node_hooks *hooks;
 	struct node_config cfg;
-	struct settings settings; /* of the configuration file */
-	uid_t uid; /* as whom the daemon runs */
+	struct settings settings; /* These come from the configuration file. */
+	uid_t uid; /* The daemon runs as this user. */
 	uint64_t started_ns; /* CLOCK_MONOTONIC */
 
-	/* who we are; state.c */
-	struct keys *keys; /* nullptr: in no cluster; the private ones are not here */
+	/* The following fields say who this node is. cluster/state.c stores them. */
+	struct keys *keys; /* These are the public keys only; nullptr: the node is in no cluster. */
 	int keys_fd; /* key_monitor.c */
 	struct loop_watch *keys_watch;
 	char name[NODE_NAME_MAX + 1], address[NODE_NAME_MAX + 1];
-	char old_address[NODE_NAME_MAX + 1]; /* before its last change; "": there was none */
-	char given[NODE_NAME_MAX +
-		   1]; /* address that its administrator wants it to have; "": what cluster/address.c finds */
-	bool given_far; /* it is not this machine's, but others get here by it */
-	bool given_unknown; /* the address is from version 0.1.0, which did not store that */
+	char old_address[NODE_NAME_MAX + 1]; /* The node had this address before the last change, or "". */
+	/* The administrator has chosen this address; "": cluster/address.c finds one. */
+	char given[NODE_NAME_MAX + 1];
+	bool given_far; /* The given address is not this machine's, but leads here. */
+	bool given_unknown; /* The address is from version 0.1.0, which did not store who chose it. */
 	uint16_t port;
 	uint64_t incarnation;
 	bool stay, blocked, expelling, leaving;
-	bool expelled; /* it is blocked by `godwit node expel`, so the next daemon goes on with that */
-	unsigned drained; /* bits of enum drain_cause; 0: in service */
-	bool closed,
-	    kept; /* the policy was told that no guests are taken, and none of its own sent; see host/admission.c */
+	bool expelled; /* `godwit node expel` has blocked the node, so the next daemon goes on expelling. */
+	unsigned drained; /* These are bits of enum drain_cause; 0: the node is in service. */
+	/* The planner was told that the node takes no guests, and that it sends no processes: see host/admission.c. */
+	bool closed, kept;
 
 	struct sampler *sampler;
-	struct policy *policy; /* always there; in no cluster it knows this node only */
-	struct buf actions; /* of the policy, that are to be carried out: one struct policy_action after the other */
+	struct policy *policy; /* The planner always exists. In no cluster, it knows this node only. */
+	struct buf actions; /* These struct policy_action are still to be carried out. */
 	struct recorder *recorder; /* nullptr: nothing is recorded */
 	struct control *control;
-	struct loop_watch *second; /* timer of the next sample */
-	struct loop_watch *tick; /* of gossip between two samples */
+	struct loop_watch *second; /* This timer takes the next sample. */
+	struct loop_watch *tick; /* This timer lets the planner gossip between two samples. */
 
 	struct account *accounts; /* report/accounts.c */
 	struct lives *lives; /* report/lifecycle.c; nullptr: no history is kept */
@@ -69,20 +69,20 @@ struct node {
 	struct peer *peers;
 	unsigned n_peers;
 	struct absent *absent;
-	struct lookup *lookup; /* lookup.c: a name that is asked for; nullptr: none */
+	struct lookup *lookup; /* cluster/lookup.c; nullptr: no peer's name is being resolved */
 	struct conn *conns; /* cluster/conns.c: connections that are open or being opened */
 	struct loop_watch *listen_watch;
 	int listen_fd;
 	struct members *members; /* cluster/members.c; nullptr: in no cluster */
 	struct renewal *renewal; /* cluster/renewal.c; nullptr: none is under way */
-	struct join *joining; /* our own attempt, nullptr: none */
+	struct join *joining; /* cluster/join.c; nullptr: this node is not joining */
 	struct move *moves;
 	struct offer *offers;
-	struct peer_ask *asks; /* clients that wait for what another node says; cluster/peer_calls.c */
-	struct question *questions; /* to other nodes; cluster/questions.c */
-	struct view *views; /* of the cluster, by user; report/overview.c */
+	struct peer_ask *asks; /* cluster/peer_calls.c */
+	struct question *questions; /* cluster/questions.c */
+	struct view *views; /* report/overview.c */
 	struct client_key *clients; /* cluster/clients.c */
-	uint32_t speed; /* POLICY_SPEED_STANDARD: the standard machine; as measured, see core/speed.c */
+	uint32_t speed; /* speed.c has measured this; POLICY_SPEED_STANDARD is the standard machine. */
 
 	struct turn *turns; /* balance/start_queue.c */
 	struct loop_watch *round; /* balance/rounds.c */
@@ -96,16 +96,16 @@ struct node {
 	struct owner *owner; /* host/admission.c */
 	struct processes *processes;
 	struct relink *relink;
-	struct guest_memory *room; /* of guests */
+	struct guest_memory *room; /* host/guest_memory.c */
 	struct suspend *suspend; /* host/drain.c */
 	struct trial *trial; /* report/trial.h */
 
 	uint64_t n_moves, n_failed_moves;
-	struct buf frame; /* the message that is just being sent; see NODE_FRAME */
+	struct buf frame; /* This holds the message that is being sent: see NODE_FRAME(). */
 };
 
-/* Encodes struct wire_<name> *m into the node's scratch buffer; gives that, or nullptr when m does not fit its bounds.
- */
+/* Encodes struct wire_<name> *m into the node's scratch buffer. Gives that buffer, or nullptr if m exceeds its
+ * bounds. */
 #define NODE_FRAME(n, name, m) \
 	(buf_clear(&(n)->frame), wire_##name##_encode(m, &(n)->frame) < 0 ? nullptr : &(n)->frame)
 

@@ -9,7 +9,8 @@
 #include "node.h"
 #include "record.h"
 
-/* What cannot wait: the answer to whoever asks, and gossip, as the window is the policy's until its next step. */
+/* Handles the actions that cannot wait: a verdict, and gossip, whose window is valid only until the planner's next
+ * step. Returns false for all others. */
 static bool take_at_once(struct node *n, const struct policy_action *a, const struct policy_actions *all,
 			 struct policy_verdict *ret)
 {
@@ -44,10 +45,11 @@ int policy_event(struct node *n, struct policy_event *ev, struct policy_verdict 
 
 	if (!n->policy)
 		return -ENOENT;
-	if (!buf_reserve(&n->actions, sizeof(all.a))) /* none of them may be lost */
+	if (!buf_reserve(&n->actions, sizeof(all.a))) /* No action may be lost for want of memory. */
 		return -ENOMEM;
 	r = policy_step(n->policy, ev, &all);
 	record_step(n, ev, r, &all);
+	assert(r != 0 || all.n <= ARRAY_SIZE(all.a));
 	for (i = 0; r == 0 && i < all.n; i++)
 		if (!take_at_once(n, &all.a[i], &all, ret))
 			(void)!buf_append(&n->actions, &all.a[i], sizeof(all.a[i]));
@@ -64,9 +66,10 @@ void policy_move_done(struct node *n, const struct policy_move *m)
 {
 	struct policy_event ev = {.type = POLICY_EV_MOVE_DONE, .now_ns = clock_mono_ns(), .move = *m};
 	bool barred = m->reason == REASON_NODE_BLOCKED;
+	bool is_refused = !m->ok && !m->target_fault;
 
 	(void)policy_event(n, &ev, nullptr);
-	if (m->ok || m->target_fault || !(barred || policy_means_misfit(m->reason)))
+	if (!is_refused || !(barred || policy_means_misfit(m->reason)))
 		return;
 	ev = (struct policy_event){
 	    .type = barred ? POLICY_EV_BARRED : POLICY_EV_MISFIT, .now_ns = ev.now_ns, .misfit.id = m->id};
@@ -115,7 +118,7 @@ unsigned policy_reason_number(unsigned why)
 	const struct policy_why_info *info = policy_why_info(why);
 	unsigned i;
 
-	for (i = 0; info && i < 256; i++) /* the table is short and the question rare */
+	for (i = 0; info && i < 256; i++) /* The table is short, and the question rare. */
 		if (reason_exists(i) && !strcmp(reason_name(i), info->reason))
 			return i;
 	return REASON_NONE;

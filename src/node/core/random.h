@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-void random_bytes(void *p, size_t n); /* getrandom(2); never fails on a booted machine */
-uint64_t random_id(void); /* not 0 */
+void random_bytes(void *p, size_t n); /* Uses getrandom(2), which never fails on a booted machine. */
+uint64_t random_id(void); /* Never returns 0. */
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * godwitd --record: everything that goes into the policy and comes out, for godwit sim --replay.
- * Promise: at most RECORD_MAX bytes; then, or when the disk is full, it ends with a line in the log, and the daemon
- * goes on as before. What has been written can be replayed up to its end. Must not: do anything unless it was asked
- * for.
+ * Records everything that goes into the planner and comes out, for godwit sim --replay.
+ * Promise: the recording ends with a line in the log at RECORD_MAX bytes or when the disk is full, and the daemon goes
+ * on. What has been written can be replayed to its end. Must not: do anything without godwitd --record.
  */
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,7 +17,7 @@
 #include "record.h"
 #include "policy/record.h"
 
-#define RECORD_MAX (64ULL << 20) /* days of a small cluster */
+#define RECORD_MAX (64ULL << 20) /* A small cluster takes days to fill this. */
 
 struct recorder {
 	FILE *f;
@@ -37,7 +37,8 @@ int record_open(struct node *n, struct err *e)
 	if (!n->recorder)
 		return err_set(e, -ENOMEM, "out of memory");
 	fd = open(n->cfg.record, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
-	n->recorder->f = fd < 0 ? nullptr : fdopen(fd, "w");
+	if (fd >= 0)
+		n->recorder->f = fdopen(fd, "w");
 	if (!n->recorder->f) {
 		int r = -errno;
 
@@ -65,6 +66,7 @@ static void append_record(struct node *n)
 	struct recorder *r = n->recorder;
 	size_t size = policy_record_put(&r->record, r->bytes, sizeof(r->bytes));
 
+	assert(r->f && r->written <= RECORD_MAX);
 	if (size && r->written + size <= RECORD_MAX && fwrite(r->bytes, 1, size, r->f) == size) {
 		r->written += size;
 		return;
@@ -87,10 +89,11 @@ void record_start(struct node *n, const struct policy_limits *limits, const stru
 
 void record_step(struct node *n, const struct policy_event *ev, int result, const struct policy_actions *act)
 {
-	struct policy_record *r = n->recorder ? &n->recorder->record : nullptr;
+	struct policy_record *r;
 
-	if (!r)
+	if (!n->recorder)
 		return;
+	r = &n->recorder->record;
 	r->kind = POLICY_RECORD_STEP;
 	r->event = *ev;
 	r->result = result;
@@ -99,7 +102,7 @@ void record_step(struct node *n, const struct policy_event *ev, int result, cons
 	r->n_window = (uint16_t)act->n_window;
 	r->window = policy_record_window(act->window, act->n_window);
 	append_record(n);
-	/* so that a daemon that is killed leaves what it has done; a tick ends what belongs together */
+	/* A tick ends a group of events. Flushing there lets a daemon that is killed leave a usable recording. */
 	if (n->recorder && ev->type == POLICY_EV_TICK)
 		(void)fflush(n->recorder->f);
 }

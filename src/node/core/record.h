@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Recordings of what the policy hears and decides. */
+/* Recordings of the planner's events and actions. */
 #ifndef GODWIT_NODE_RECORD_H
 #define GODWIT_NODE_RECORD_H
 
@@ -9,7 +9,8 @@
 
 struct node;
 
-[[nodiscard]] int record_open(struct node *n, struct err *e); /* where --record says; while it is still root */
+/* Opens the file of --record, while the daemon is still root. */
+[[nodiscard]] int record_open(struct node *n, struct err *e);
 void record_close(struct node *n);
 void record_start(struct node *n, const struct policy_limits *limits, const struct policy_config *config,
 		  uint64_t now_ns);

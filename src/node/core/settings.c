@@ -2,6 +2,7 @@
 /*
  * Reads and writes the configuration file (settings.h; the table is settings.def). The lines themselves are libinih's.
  */
+#include <assert.h>
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -11,6 +12,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include "base/err.h"
 #include "base/text.h"
@@ -19,8 +21,8 @@
 #include "settings.h"
 
 #define FILE_MAX_ (1U << 20) /* bytes */
-#define LINE_MAX_ 199 /* what libinih takes as Debian builds it; longer lists go on in indented lines */
-#define SPEED_LEAST 100 /* up to this, a factor or a percentage was meant */
+#define LINE_MAX_ 199 /* Debian's libinih takes no longer line. Lists continue in indented lines. */
+#define SPEED_LEAST 100 /* A speed up to this was meant as a factor or a percentage. */
 
 enum when { LIVE, START };
 
@@ -74,8 +76,9 @@ static int parse_ADDRESS(const char *text, void *field, char *why, size_t cap)
 		return complain_kind(why, cap, "is too long");
 	if (parse_text(means_none(text) || !strcasecmp(text, "auto") ? "" : text, field, why, cap) < 0)
 		return -EINVAL;
-	return config_address_ok(text) ? 0
-				       : misleads(why, cap, "is not one address or name; a port belongs to `listen`");
+	if (!config_address_ok(text))
+		return misleads(why, cap, "is not one address or name; a port belongs to `listen`");
+	return 0;
 }
 
 static int parse_LISTEN(const char *text, void *field, char *why, size_t cap)
@@ -91,7 +94,8 @@ static int parse_SERVE(const char *text, void *field, char *why, size_t cap)
 {
 	struct node_config c = {0};
 
-	text = means_none(text) ? "" : text;
+	if (means_none(text))
+		text = "";
 	if (*text && (config_parse_listen(&c, text) < 0 || !c.port))
 		return complain_kind(why, cap, "is no ADDRESS:PORT or :PORT");
 	return parse_text(text, field, why, cap);
@@ -113,10 +117,12 @@ static int parse_size(const char *text, uint64_t bare_least, uint64_t *field, ch
 
 	if (r == -ERANGE && config_parse_bytes(text, 0, field) == 0)
 		return misleads(why, cap, "has no unit, and would be so many bytes; write it as 512M or 4G");
-	return r < 0 ? complain_kind(why, cap, "is no amount of memory, as 512M or 4G") : 0;
+	if (r < 0)
+		return complain_kind(why, cap, "is no amount of memory, as 512M or 4G");
+	return 0;
 }
 
-/* These differ in the least number that is believed to be bytes when it has no unit. */
+/* These three kinds differ in the least number without a unit that is taken for bytes. */
 static int parse_MEMORY(const char *text, void *field, char *why, size_t cap)
 {
 	return parse_size(text, NODE_MEMORY_BARE_LEAST, field, why, cap);
@@ -150,7 +156,9 @@ static int parse_SPEED(const char *text, void *field, char *why, size_t cap)
 
 	if (parse_COUNT(text, field, why, cap) < 0)
 		return complain_kind(why, cap, sentence);
-	return *v && *v <= SPEED_LEAST ? misleads(why, cap, sentence) : 0;
+	if (*v && *v <= SPEED_LEAST)
+		return misleads(why, cap, sentence);
+	return 0;
 }
 
 static int parse_SECONDS(const char *text, void *field, char *why, size_t cap)
@@ -200,8 +208,9 @@ static int parse_PROGRAM(const char *text, void *field, char *why, size_t cap)
 
 static int parse_DIRECTORY(const char *text, void *field, char *why, size_t cap)
 {
-	return *text == '/' ? parse_text(text, field, why, cap)
-			    : complain_kind(why, cap, "is no path from the root on");
+	if (*text != '/')
+		return complain_kind(why, cap, "is no path from the root on");
+	return parse_text(text, field, why, cap);
 }
 
 static int parse_SHARE(const char *text, void *field, char *why, size_t cap)
@@ -286,7 +295,9 @@ static int parse_SHARED(const char *text, void *field, char *why, size_t cap)
 		if (blank[1] != '/')
 			return complain_kind(why, cap, "has a path that is not absolute");
 	*(struct words *)field = list;
-	return strpbrk(text, "*?{") ? misleads(why, cap, "has a pattern; name the directories themselves") : 0;
+	if (strpbrk(text, "*?{"))
+		return misleads(why, cap, "has a pattern; name the directories themselves");
+	return 0;
 }
 
 static const char *const owner_words[] = {"nothing", "yield", "block", "expel"};
@@ -380,6 +391,7 @@ static void print_WORDS(const void *field, char *buf, size_t cap)
 
 static void print_OWNER(const void *field, char *buf, size_t cap)
 {
+	assert(*(const enum owner_then *)field < ARRAY_SIZE(owner_words));
 	(void)snprintf(buf, cap, "%s", owner_words[*(const enum owner_then *)field]);
 }
 
@@ -414,14 +426,20 @@ static const struct {
 
 static void *field_of(const struct setting *t, struct settings *s)
 {
+	assert(t->offset + t->size <= sizeof(*s));
 	return (char *)s + t->offset;
 }
 
 /* "keep-cpus" in the file is keep_cpus here; people write both. */
+static char table_letter(char c)
+{
+	return (char)(c == '-' ? '_' : tolower((unsigned char)c));
+}
+
 static bool same_name(const char *in_file, const char *name)
 {
 	for (; *in_file && *name; in_file++, name++)
-		if ((*in_file == '-' ? '_' : tolower((unsigned char)*in_file)) != *name)
+		if (table_letter(*in_file) != *name)
 			return false;
 	return !*in_file && !*name;
 }
@@ -434,7 +452,7 @@ void settings_init(struct settings *ret)
 	memset(ret, 0, sizeof(*ret));
 	for (i = 0; i < ARRAY_SIZE(table); i++)
 		if (table[i].parse(table[i].def, field_of(&table[i], ret), why, sizeof(why)) < 0)
-			abort(); /* a unit test passes here */
+			abort(); /* A unit test parses every default. */
 	policy_params_init(&ret->policy);
 }
 
@@ -443,11 +461,11 @@ void settings_init(struct settings *ret)
 struct reading {
 	struct settings *to;
 	const char *path;
-	const char *rest; /* of the file, from the next line on */
+	const char *rest; /* This points at the next line of the file. */
 	unsigned line, mistakes;
-	bool stored; /* settings_load_stored() */
-	bool go_on; /* the line is indented: the value goes on */
-	bool seen[ARRAY_SIZE(table)]; /* in this file */
+	bool stored; /* The caller is settings_load_stored(). */
+	bool continues; /* The line is indented, and continues a value. */
+	bool seen[ARRAY_SIZE(table)]; /* These settings have occurred in this file. */
 	settings_complain complain;
 	void *arg;
 };
@@ -464,13 +482,13 @@ _printf_(2, 3) static void mistake(struct reading *r, const char *fmt, ...)
 	r->complain(r->arg, r->path, r->line, text, false);
 }
 
-/* Released versions took such a line without a word, so it must not keep a daemon from starting. */
+/* Released versions accepted such a line silently, so it must not keep a daemon from starting. */
 static void warn(const struct reading *r, const char *sentence)
 {
 	r->complain(r->arg, r->path, r->line, sentence, true);
 }
 
-/* All such lines of a file are told of, not only the first: the parser would. */
+/* This check lets every malformed line of a file be reported. libinih would report only the first. */
 static bool is_line(const char *s)
 {
 	s += strspn(s, " \t\r\n");
@@ -489,19 +507,19 @@ static bool known_section(const char *name)
 	return !strcasecmp(name, "policy");
 }
 
-/* A policy's parameter as its table has it. */
+/* Spells the name of a parameter as the planner's table does. */
 static void param_name(char *buf, size_t cap, const char *name, size_t n)
 {
 	size_t i;
 
 	for (i = 0; i < n && i + 1 < cap; i++)
-		buf[i] = (char)(name[i] == '-' ? '_' : tolower((unsigned char)name[i]));
+		buf[i] = table_letter(name[i]);
 	buf[i] = '\0';
 }
 
-/* Does a line that is indented begin something all the same, as people like to indent what stands in a section? A word
- * of a list that goes on is no name of ours with a = behind it, and no pattern looks like a section. */
-static bool begins_anew(const char *s)
+/* Returns true if an indented line starts a section or a setting, since people like to indent those. A word that
+ * continues a list is never one of our names followed by =, and no pattern looks like a section. */
+static bool starts_entry(const char *s)
 {
 	size_t n = strcspn(s, *s == '[' ? "]\n" : " \t=:\n"), i;
 	char name[64];
@@ -534,8 +552,9 @@ static char *next_line(char *buf, int cap, void *stream)
 	if (!*r->rest)
 		return nullptr;
 	r->line++;
-	r->go_on = blanks && !begins_anew(r->rest + blanks);
-	r->rest += r->go_on ? 0 : blanks;
+	r->continues = blanks && !starts_entry(r->rest + blanks);
+	if (!r->continues)
+		r->rest += blanks;
 	all = strcspn(r->rest, "\n");
 	n = text_without_comment(r->rest, all);
 	if (n > LINE_MAX_ || (int)n > cap - 2) {
@@ -544,7 +563,7 @@ static char *next_line(char *buf, int cap, void *stream)
 	}
 	(void)snprintf(buf, (size_t)cap, "%.*s\n", (int)n, r->rest);
 	r->rest += all + (r->rest[all] == '\n');
-	if (!r->go_on && !is_line(buf)) {
+	if (!r->continues && !is_line(buf)) {
 		mistake(r, "the line is neither [section] nor NAME = VALUE");
 		(void)snprintf(buf, (size_t)cap, "\n");
 	}
@@ -560,7 +579,7 @@ static void take_param(struct reading *r, const char *name, const char *value)
 	size_t i;
 	int k;
 
-	if (r->go_on)
+	if (r->continues)
 		warn(r, "the line is indented, so it replaces the value in the line above");
 	param_name(own, sizeof(own), name, strlen(name));
 	k = policy_param_set(&r->to->policy, own, value);
@@ -584,8 +603,8 @@ static void note_misleading(const struct reading *r, const char *value, const ch
 		(void)snprintf(r->to->misleading, sizeof(r->to->misleading), "%s:%u: %s", r->path, r->line, sentence);
 }
 
-/* A list of patterns, which may go on in indented lines. */
-static bool goes_on(const struct setting *t)
+/* Returns true for a list of patterns, which may continue in indented lines. */
+static bool can_continue(const struct setting *t)
 {
 	return t->print == print_WORDS && t->parse != parse_SHARED;
 }
@@ -596,17 +615,17 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 	char why[240];
 	int wrong;
 
-	if (r->seen[i] && !r->go_on) {
+	if (r->seen[i] && !r->continues) {
 		mistake(r, "%s is said twice in this file", t->name);
 		return;
 	}
-	if (r->go_on && !goes_on(t)) {
+	if (r->continues && !can_continue(t)) {
 		mistake(r, "the line is indented, which only lists are that go on");
 		return;
 	}
-	if (!r->seen[i] && goes_on(t))
-		memset(field_of(t, r->to), 0, t->size); /* a list of another file, or the default, is replaced */
-	if (r->go_on && strchr(value, '='))
+	if (!r->seen[i] && can_continue(t))
+		memset(field_of(t, r->to), 0, t->size); /* The list replaces the default, or that of another file. */
+	if (r->continues && strchr(value, '='))
 		warn(r, "the line is indented and names no setting, so its words go into the list above");
 	r->seen[i] = true;
 	wrong = t->parse(value, field_of(t, r->to), why, sizeof(why));
@@ -616,7 +635,7 @@ static void take_setting(struct reading *r, size_t i, const char *value)
 		mistake(r, "\"%.60s\" %s", value, why);
 }
 
-/* In buf, without the quotes around the whole or, in a list, around each word. */
+/* Copies the value to buf, without the quotes around the whole or, in a list, around each word. */
 static const char *strip_quotes(const char *value, char *buf, size_t cap)
 {
 	size_t n = 0, k;
@@ -632,7 +651,7 @@ static const char *strip_quotes(const char *value, char *buf, size_t cap)
 			buf[n++] = *value;
 		}
 	}
-	buf[n < cap ? n : cap - 1] = '\0';
+	buf[MIN(n, cap - 1)] = '\0';
 	return buf;
 }
 
@@ -659,7 +678,7 @@ static int take_line(void *user, const char *section, const char *name, const ch
 	return 1;
 }
 
-/* 0, or -errno after a mistake was told; a file that is not there is one only when it is needed. */
+/* Returns 0, or -errno after reporting a mistake. A missing file is a mistake only if it is needed. */
 static int read_file(struct reading *r, const char *path, bool needed)
 {
 	_cleanup_free_ char *text = nullptr;
@@ -750,7 +769,7 @@ static void show_name(FILE *out, const char *name)
 		(void)fputc(*name == '_' ? '-' : *name, out);
 }
 
-/* A list that is too long for a line goes on in indented ones. */
+/* A list that is too long for one line continues in indented lines. */
 static void show_value(FILE *out, const char *value)
 {
 	size_t n, column = 40;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The configuration file: what an administrator has decided about this node.
- * Promise: a file with any mistake changes nothing, and each mistake is told with file, line and reason. Must not:
- * apply a setting, which is the work of whom it concerns.
+ * The configuration file, in which an administrator decides about this node.
+ * Promise: a file with any mistake changes nothing, and each mistake is reported with file, line and reason. Must not:
+ * apply a setting, which is the work of the part that it concerns.
  */
 #ifndef GODWIT_NODE_SETTINGS_H
 #define GODWIT_NODE_SETTINGS_H
@@ -14,7 +14,8 @@
 #include "policy/policy.h"
 #include "words.h"
 
-#define SETTINGS_FILE "/etc/godwit/godwit.conf" /* and SETTINGS_FILE.d/NAME.conf, in the order of their names */
+/* The files SETTINGS_FILE.d/NAME.conf are read after this one, in the order of their names. */
+#define SETTINGS_FILE "/etc/godwit/godwit.conf"
 #define SETTINGS_TEXT_MAX 80
 
 enum owner_then { OWNER_NOTHING, OWNER_YIELD, OWNER_BLOCK, OWNER_EXPEL };
@@ -48,34 +49,33 @@ struct settings_text {
 	char text[SETTINGS_TEXT_MAX];
 };
 
-struct settings { /* field section_name; holds no pointer */
+struct settings { /* The fields are called section_name, and none is a pointer. */
 #define SECTION(section, help)
 #define SETTING(section, name, kind, def, when, help) SETTINGS_##kind section##_##name;
 #include "settings.def"
 #undef SETTING
 #undef SECTION
 	struct policy_params policy;
-	char misleading[ERR_TEXT_MAX]; /* the first such line of settings_load_stored(), and why */
+	char misleading[ERR_TEXT_MAX]; /* settings_load_stored() notes the first misleading line here, and why. */
 };
 
-/* A mistake, or a warning, which does not count as one. line 0: the file as a whole. */
+/* Receives a mistake, or a warning, which does not count as one. Line 0 means the file as a whole. */
 typedef void (*settings_complain)(void *arg, const char *file, unsigned line, const char *sentence, bool warning);
 
-void settings_init(struct settings *ret); /* the defaults */
+void settings_init(struct settings *ret); /* Sets the defaults. */
 
-/*
- * Reads path and the drop-ins in the directory path.d, later ones over earlier ones; what is not said is the default.
- * needed: a file that is not there is a mistake. Returns how many mistakes there are; *ret is what was read if there
- * are none, else as before. *ret_files (may be nullptr): how many files were read.
- */
+/* Reads path and the drop-ins in path.d over the defaults; later files win. If `needed` is set, a missing file is a
+ * mistake. Returns the number of mistakes, and changes *ret only if there is none. *ret_files gets the number of files
+ * read, unless that pointer is nullptr. */
 [[nodiscard]] unsigned settings_load(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
 				     settings_complain complain, void *arg);
-/* The same for the start of a daemon, which an upgrade must not prevent. A value that version 0.1.1 took, but that does
- * something else than it reads, is only warned of, and keeps that meaning. */
+/* Works as settings_load(), but for the start of a daemon, which an upgrade must not prevent. A misleading value that
+ * version 0.1.1 accepted only causes a warning, and keeps the meaning that it had there. */
 [[nodiscard]] unsigned settings_load_stored(const char *path, bool needed, struct settings *ret, unsigned *ret_files,
 					    settings_complain complain, void *arg);
 
-/* Writes s as a file that says the same, each setting with what it means; one that has its default is a comment. */
+/* Writes s as a configuration file, with an explanation of each setting. A setting that has its default is commented
+ * out. */
 void settings_show(const struct settings *s, FILE *out);
 
 /* Calls fn for each setting that differs and counts only when the daemon starts, as "[node] name". */

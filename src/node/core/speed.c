@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * How fast one CPU of this node is, in the unit of the policy: 10000 is the standard machine.
- * Promise: the best run that this machine has ever made counts; it is rounded, so that nodes of one model say the same.
- * Must not: take longer than a tenth of a second at first, or a few ms later.
+ * Measures how fast one CPU of this node is, in the planner's unit: 10000 is the standard machine.
+ * Promise: the best run that this machine has ever made counts, and is rounded so that nodes of one model agree. Must
+ * not: take longer than a tenth of a second at first, or a few ms later.
  *
  * A run can only seem too slow: a busy neighbour shares the core, the clock rate is low, or the core is a small one. So
  * the daemon measures again, ever more rarely. It uses the wall clock, since a virtual machine may take stolen time off
  * the CPU time of the wrong run. Runs are short enough for most to end before another program gets the CPU.
  *
- * The work is what ordinary programs do most: integer arithmetic that depends on what came before, branches that are
- * guessed well and badly, and loads that hit the first level of the cache.
+ * The work is what ordinary programs do most: dependent integer arithmetic, branches that are predicted well and badly,
+ * and loads that hit the first level of the cache.
  */
 #include <stdio.h>
 #include <string.h>
@@ -20,14 +20,13 @@
 #include "speed.h"
 
 #define PAUSE_MOST_S 3600
-#define ITERATIONS 100000U /* of a run: about 0.4 ms */
-#define STANDARD_PER_SECOND                                                                      \
-	256000000ULL /* iterations that the standard machine, a server of 2023, does in a second \
-		      */
+#define ITERATIONS 100000U /* A run takes about 0.4 ms. */
+/* The standard machine, a server of 2023, does so many iterations in a second. */
+#define STANDARD_PER_SECOND 256000000ULL
 #define ROUND_TO 250
 #define SPEED_LEAST 250
 #define SPEED_GREATEST 1000000
-#define TABLE 1024 /* words: 8 KiB */
+#define TABLE 1024 /* The table has 8 KiB. */
 
 /* The result depends on every step, so that no compiler leaves one out. */
 static uint64_t run_workload(uint64_t *table, uint64_t x, uint32_t iterations)
@@ -53,8 +52,8 @@ uint32_t speed_of(uint64_t iterations, uint64_t ns)
 	unsigned __int128 v = (unsigned __int128)iterations * NSEC_PER_SEC * POLICY_SPEED_STANDARD /
 			      STANDARD_PER_SECOND;
 
-	v = (v / (ns ? ns : 1) + ROUND_TO / 2) / ROUND_TO * ROUND_TO;
-	return v < SPEED_LEAST ? SPEED_LEAST : v > SPEED_GREATEST ? SPEED_GREATEST : (uint32_t)v;
+	v = (v / MAX(ns, 1) + ROUND_TO / 2) / ROUND_TO * ROUND_TO;
+	return (uint32_t)MIN(MAX(v, SPEED_LEAST), SPEED_GREATEST);
 }
 
 uint32_t speed_measure(unsigned runs)
@@ -67,12 +66,13 @@ uint32_t speed_measure(unsigned runs)
 		table[i] = i * 2654435761U;
 	for (i = 0; i < runs; i++) {
 		begin = clock_mono_ns();
-		sink += run_workload(table, begin | 1, ITERATIONS); /* branches that no processor has learnt */
+		/* A new seed gives branches that no processor has learnt. */
+		sink += run_workload(table, begin | 1, ITERATIONS);
 		took = clock_mono_ns() - begin;
 		if (took < best)
 			best = took;
 	}
-	(void)sink; /* it is written so that the work is done */
+	(void)sink; /* Writing the sum keeps the compiler from dropping the work. */
 	return speed_of(ITERATIONS, best);
 }
 
@@ -94,7 +94,8 @@ void speed_cpu_model(char *buf, size_t cap)
 	if (file_read_small("/proc/cpuinfo", text, sizeof(text)) < 0)
 		return;
 	line = strstr(text, key);
-	line = line ? strchr(line, ':') : nullptr;
+	if (line)
+		line = strchr(line, ':');
 	if (!line)
 		return;
 	line += 1 + strspn(line + 1, " \t");

@@ -9,11 +9,11 @@
 #define SPEED_RUNS_FIRST 50
 #define SPEED_RUNS_LATER 4
 
-/* How fast one CPU of this machine is, by the best of so many runs. */
+/* Returns the speed of one CPU of this machine, from the best of so many runs. */
 uint32_t speed_measure(unsigned runs);
-/* Whether a daemon measures again between these two ages. */
+/* Returns true if a daemon has to measure again between these two ages. */
 bool speed_is_due(uint64_t before_ns, uint64_t now_ns);
-void speed_cpu_model(char *buf, size_t cap); /* "" when not known */
-uint32_t speed_of(uint64_t iterations, uint64_t ns); /* the figure for so much work in so much time, rounded */
+void speed_cpu_model(char *buf, size_t cap); /* Stores the CPU's model, or "" if that is not known. */
+uint32_t speed_of(uint64_t iterations, uint64_t ns); /* Returns the rounded speed for so much work in so much time. */
 
 #endif

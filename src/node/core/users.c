@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See users.h. Each question is asked in a thread, as a directory server may take minutes, and children of guests are
- * lost while the daemon stands still.
- * Promise: the loop waits two seconds in a row at most, and a fifth of its time in all; the last answer stands in for
- * one that is late. Must not: let lists of processes take the threads that moves and commands need.
+ * See users.h. Each query runs in a thread, since a directory server may take minutes, and children of guests are lost
+ * while the daemon is blocked.
+ * Promise: the loop waits for two seconds in a row at most, and for a fifth of its time in all. The previous answer
+ * stands in for a late one. Must not: let lists of processes take the threads that moves and commands need.
  */
 #include "users.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <grp.h>
 #include <pthread.h>
@@ -21,39 +22,39 @@
 #include "node.h"
 #include "wire/reasons.h"
 
-#define USERS_MAX 1024 /* that are remembered */
+#define USERS_MAX 1024 /* So many answers are cached. */
 #define THREADS_MAX 32
-#define FRESH_NS NSEC_PER_SEC /* then it is asked again */
-#define TRUSTED_NS (10 * NSEC_PER_SEC) /* so long nobody waits for that, if there was such a user */
-#define FIRST_NS (4 * NSEC_PER_SEC) /* that the first answer is waited for; a later one for NEEDED_NS */
+#define FRESH_NS NSEC_PER_SEC /* An older answer is refreshed. */
+#define TRUSTED_NS (10 * NSEC_PER_SEC) /* For so long, no caller waits for a known user to be refreshed. */
+#define FIRST_NS (4 * NSEC_PER_SEC) /* A first answer is awaited for so long, and a later one for NEEDED_NS. */
 #define NEEDED_NS (2 * NSEC_PER_SEC)
 #define MOMENT_NS (100 * NSEC_PER_MSEC)
-#define LEAST_NS (2 * NSEC_PER_MSEC) /* also when the time for waits is used up: /etc/passwd answers in it */
+#define LEAST_NS (2 * NSEC_PER_MSEC) /* This wait is always allowed, and is enough for /etc/passwd. */
 #define WAITS_PART 5
-#define GROUP_BYTES (16 << 20) /* of a line of group(5); only what is used of it takes memory */
-#define GROUPS_MAX 65536 /* of one user */
-#define ENTRY_BYTES (64 << 10) /* of a line of passwd(5) */
+#define GROUP_BYTES (16 << 20) /* This bounds a line of group(5). Only the part that is used takes memory. */
+#define GROUPS_MAX 65536 /* A user may be in so many groups. */
+#define ENTRY_BYTES (64 << 10) /* This bounds a line of passwd(5). */
 
 struct entry {
-	struct user key; /* by its name if it has one, else by its uid */
-	char group[WORDS_NAME_MAX]; /* not "": the question is whether the user is in it */
+	struct user key; /* The query is by name if the key has one, and else by uid. */
+	char group[WORDS_NAME_MAX]; /* If this is not "", the query is whether the user is in that group. */
 	struct user found;
-	int member; /* of the group: 1, 0, or -ENOENT: there is no such group */
+	int member; /* 1: the user is in the group; 0: is not; -ENOENT: there is no such group */
 	int result; /* 0, -ENOENT, or -EAGAIN before the first answer */
-	bool asked; /* a thread waits for the name service */
+	bool asked; /* A thread is waiting for the name service. */
 	uint64_t asked_ns, answered_ns;
 };
 
-/* Not part of the node: a thread cannot be ended, and may outlive it. */
+/* The cache is not part of the node, since a thread cannot be ended, and may outlive the node. */
 static struct {
 	pthread_mutex_t lock;
 	pthread_cond_t answered;
 	struct entry entries[USERS_MAX];
 	unsigned n, threads;
-	uint64_t rested_ns; /* from then on no earlier wait counts any more */
+	uint64_t rested_ns; /* From this time on, earlier waits no longer shorten new ones. */
 } users = {.lock = PTHREAD_MUTEX_INITIALIZER, .answered = PTHREAD_COND_INITIALIZER};
 
-/* As entry.member. */
+/* Returns the value for entry.member. */
 static int ask_group(const struct passwd *pw, const char *name)
 {
 	_cleanup_free_ char *text = malloc(GROUP_BYTES);
@@ -85,11 +86,12 @@ static void *ask_service(void *arg)
 		(void)snprintf(x->found.name, sizeof(x->found.name), "%s", pw.pw_name);
 		x->member = member;
 		x->result = 0;
-	} else if (x->result < 0 || !error ||
-		   error == ENOENT) { /* else the server is down, and the user may be there */
+		/* After any other error the server is down, and a known user may still exist. */
+	} else if (x->result < 0 || !error || error == ENOENT) {
 		x->result = -ENOENT;
 	}
 	x->answered_ns = clock_mono_ns();
+	assert(x->asked && users.threads);
 	x->asked = false;
 	users.threads--;
 	(void)pthread_cond_broadcast(&users.answered);
@@ -97,11 +99,12 @@ static void *ask_service(void *arg)
 	return nullptr;
 }
 
-static void begin_question(struct entry *x, unsigned threads_most)
+static void start_query(struct entry *x, unsigned threads_most)
 {
 	sigset_t all, before;
 	pthread_t thread;
 
+	assert(!x->asked);
 	(void)sigfillset(&all);
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
 	x->asked = users.threads < threads_most && pthread_create(&thread, nullptr, ask_service, x) == 0;
@@ -113,10 +116,10 @@ static void begin_question(struct entry *x, unsigned threads_most)
 	x->asked_ns = clock_mono_ns();
 }
 
-static void await_answer(const struct entry *x, uint64_t patience_ns)
+static void await_answer(const struct entry *x, uint64_t timeout_ns)
 {
 	uint64_t began = clock_mono_ns(), owed = (MAX(users.rested_ns, began) - began) / WAITS_PART;
-	uint64_t end = began + MAX(MIN(patience_ns, NEEDED_NS - MIN(owed, NEEDED_NS)), LEAST_NS);
+	uint64_t end = began + MAX(MIN(timeout_ns, NEEDED_NS - MIN(owed, NEEDED_NS)), LEAST_NS);
 	const struct timespec until = {.tv_sec = (time_t)(end / NSEC_PER_SEC), .tv_nsec = (long)(end % NSEC_PER_SEC)};
 
 	while (x->asked && pthread_cond_clockwait(&users.answered, &users.lock, CLOCK_MONOTONIC, &until) == 0)
@@ -134,10 +137,12 @@ static struct entry *entry_of(const struct user *key, const char *group)
 		if (!x->asked && (!oldest || x->answered_ns < oldest->answered_ns))
 			oldest = x;
 	}
-	if (users.n < USERS_MAX)
+	if (users.n < USERS_MAX) {
 		users.n++;
-	else if (oldest) /* always, as there are fewer threads */
+	} else {
+		assert(oldest); /* There are fewer threads than entries. */
 		x = oldest;
+	}
 	*x = (struct entry){.key = *key, .result = -EAGAIN};
 	(void)snprintf(x->group, sizeof(x->group), "%s", group);
 	return x;
@@ -145,28 +150,37 @@ static struct entry *entry_of(const struct user *key, const char *group)
 
 static bool is_worth_waiting(const struct entry *x)
 {
-	uint64_t now = clock_mono_ns();
+	uint64_t now = clock_mono_ns(), timeout_ns = x->result == -EAGAIN ? FIRST_NS : NEEDED_NS;
+	bool is_trusted = x->result >= 0 && now <= x->answered_ns + TRUSTED_NS;
 
-	return x->asked && (x->result < 0 || now > x->answered_ns + TRUSTED_NS) &&
-	       now < x->asked_ns + (x->result == -EAGAIN ? FIRST_NS : NEEDED_NS);
+	return x->asked && !is_trusted && now < x->asked_ns + timeout_ns;
 }
 
 enum need { TO_SHOW, SOON, NOW };
 
-/* A copy of its entry, which is `asked` only while the answer is worth waiting for. */
-static struct entry look_up(const struct user *key, const char *group, enum need need)
+/* Root gets a thread even when all others hang. */
+static unsigned threads_allowed(const struct user *key, enum need need)
 {
-	static const uint64_t patience_ns[] = {[TO_SHOW] = MOMENT_NS, [SOON] = LEAST_NS, [NOW] = NEEDED_NS};
+	if (key->uid == 0)
+		return THREADS_MAX + 1;
+	return need == TO_SHOW ? THREADS_MAX / 2 : THREADS_MAX;
+}
+
+/* Returns a copy of the key's entry, in which `asked` is set only while the answer is worth waiting for. */
+static struct entry query_cache(const struct user *key, const char *group, enum need need)
+{
+	static const uint64_t timeout_ns[] = {[TO_SHOW] = MOMENT_NS, [SOON] = LEAST_NS, [NOW] = NEEDED_NS};
 	struct entry *x, copy;
-	bool asks;
+	bool asks, may_wait;
 
 	(void)pthread_mutex_lock(&users.lock);
 	x = entry_of(key, group);
 	asks = !x->asked && (x->result == -EAGAIN || clock_mono_ns() > x->answered_ns + FRESH_NS);
-	if (asks) /* root gets a thread when all others hang */
-		begin_question(x, key->uid == 0 ? THREADS_MAX + 1 : need == TO_SHOW ? THREADS_MAX / 2 : THREADS_MAX);
-	if (is_worth_waiting(x) && (need == NOW || (asks && (need == SOON || x->result == -EAGAIN))))
-		await_answer(x, patience_ns[need]);
+	if (asks)
+		start_query(x, threads_allowed(key, need));
+	may_wait = need == NOW || (asks && (need == SOON || x->result == -EAGAIN));
+	if (may_wait && is_worth_waiting(x))
+		await_answer(x, timeout_ns[need]);
 	copy = *x;
 	copy.asked = is_worth_waiting(x);
 	(void)pthread_mutex_unlock(&users.lock);
@@ -175,7 +189,7 @@ static struct entry look_up(const struct user *key, const char *group, enum need
 
 bool user_is_awaited(uid_t uid)
 {
-	return look_up(&(struct user){.uid = uid}, "", SOON).asked;
+	return query_cache(&(struct user){.uid = uid}, "", SOON).asked;
 }
 
 struct put_off {
@@ -230,7 +244,7 @@ static int is_late(const char *who, struct err *e)
 
 int user_by_uid(uid_t uid, struct user *ret, struct err *e)
 {
-	const struct entry x = look_up(&(struct user){.uid = uid}, "", SOON);
+	const struct entry x = query_cache(&(struct user){.uid = uid}, "", SOON);
 	int r = x.result;
 	char number[16];
 
@@ -249,7 +263,7 @@ int user_by_name(const char *name, struct user *ret, struct err *e)
 	struct entry x = {.result = -ENOENT};
 
 	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
-		x = look_up(&key, "", NOW);
+		x = query_cache(&key, "", NOW);
 	*ret = x.found;
 	if (x.result == -ENOENT)
 		return err_reason(e, REASON_USER, -ENOENT, "there is no user %s on this node", name);
@@ -262,7 +276,7 @@ int user_in_group(const char *name, const char *group, struct err *e)
 	struct entry x = {.result = -ENOENT};
 
 	if (*name && snprintf(key.name, sizeof(key.name), "%s", name) <= USER_NAME_MAX)
-		x = look_up(&key, group, NOW);
+		x = query_cache(&key, group, NOW);
 	if (x.result == -ENOENT)
 		return err_reason(e, REASON_USER, -ENOENT, "there is no such user");
 	if (x.result < 0)
@@ -275,7 +289,7 @@ struct user user_to_show(uid_t uid)
 	struct entry x = {.result = -ENOENT};
 
 	if (uid != (uid_t)-1)
-		x = look_up(&(struct user){.uid = uid}, "", TO_SHOW);
+		x = query_cache(&(struct user){.uid = uid}, "", TO_SHOW);
 	if (x.result < 0)
 		(void)snprintf(x.found.name, sizeof(x.found.name), "%u", uid);
 	x.found.uid = uid;

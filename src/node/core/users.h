@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 
-#define USER_NAME_MAX 64 /* as in messages */
+#define USER_NAME_MAX 64 /* Messages have the same bound. */
 #define USER_AGAIN_NS (5 * NSEC_PER_MSEC)
 
 struct request;
@@ -17,17 +17,22 @@ struct user {
 	char name[USER_NAME_MAX + 1];
 };
 
-/* Is an answer worth waiting for? Then ask again after USER_AGAIN_NS. It is so for four seconds at most. */
+/* Returns true if an answer is worth waiting for, which lasts four seconds at most. The caller then asks again after
+ * USER_AGAIN_NS. */
 bool user_is_awaited(uid_t uid);
-bool request_put_off(struct request *req, void (*again)(struct request *req)); /* for USER_AGAIN_NS; false: no memory */
-bool user_puts_off(struct request *req, void (*again)(struct request *req)); /* the same for who has asked */
+/* Calls again(req) after USER_AGAIN_NS. Returns false if memory is short. */
+bool request_put_off(struct request *req, void (*again)(struct request *req));
+/* Puts the request off, and returns true, if the name of its client's user is awaited. */
+bool user_puts_off(struct request *req, void (*again)(struct request *req));
 
-/* The last answer. -ENOENT: there is no such user, or the name is too long. -EAGAIN: the name service has yet to
- * answer. */
+/* Gives the latest answer. Returns -ENOENT if there is no such user or the name is too long, and -EAGAIN if the name
+ * service has yet to answer. */
 [[nodiscard]] int user_by_uid(uid_t uid, struct user *ret, struct err *e);
-[[nodiscard]] int user_by_name(const char *name, struct user *ret, struct err *e); /* waits up to two seconds */
-/* 1 or 0, by this node's name service; -ENOENT: it knows no such user or group; -EAGAIN. Waits up to two seconds. */
+/* Works as user_by_uid(), but waits for up to two seconds. */
+[[nodiscard]] int user_by_name(const char *name, struct user *ret, struct err *e);
+/* Returns 1 or 0, -ENOENT if this node's name service knows no such user or group, or -EAGAIN. Waits for up to two
+ * seconds. */
 [[nodiscard]] int user_in_group(const char *name, const char *group, struct err *e);
-struct user user_to_show(uid_t uid); /* the number stands in for a name that is not known */
+struct user user_to_show(uid_t uid); /* The number stands in for a name that is not known. */
 
 #endif

@@ -3,22 +3,26 @@
 #include "why.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 #include "base/say.h"
 #include "node.h"
 #include "planner.h"
 
-/* "n1 has 4.6 programs for its 4 processors" */
+/* Writes a text such as "n1 has 4.6 programs for its 4 processors". */
 static void put_load(const struct policy_node *v, const char *who, uint64_t load_milli, char *buf, size_t cap)
 {
 	uint64_t programs = policy_programs(load_milli, v->cpus_milli, v->speed);
+	const char *noun = programs >= 950 && programs < 1050 ? "program" : "programs";
 	uint32_t cpus = policy_logical_milli(v);
 
-	(void)snprintf(buf, cap, "%s has %s program%s for its %s%sprocessor%s", who, say_milli(programs).s,
-		       programs >= 950 && programs < 1050 ? "" : "s", cpus == 1000 ? "" : say_milli(cpus).s,
-		       cpus == 1000 ? "" : " ", cpus == 1000 ? "" : "s");
+	if (cpus == 1000)
+		(void)snprintf(buf, cap, "%s has %s %s for its processor", who, say_milli(programs).s, noun);
+	else
+		(void)snprintf(buf, cap, "%s has %s %s for its %s processors", who, say_milli(programs).s, noun,
+			       say_milli(cpus).s);
 }
 
-/* The node that a reason is about, and its name. */
+/* Returns the node that a reason is about, or else this node. */
 static const struct policy_node *node_of_reason(const struct node *n, const struct policy_reason *r)
 {
 	struct policy_node_view v;
@@ -26,7 +30,7 @@ static const struct policy_node *node_of_reason(const struct node *n, const stru
 	return r->node[0] && policy_node_find(n->policy, r->node, &v) ? v.node : policy_self(n->policy);
 }
 
-/* As that node was judged: guests count before its own samples show them. */
+/* Describes the load that the planner has judged, in which guests count before the node's own samples show them. */
 static void put_expected_load(const struct node *n, const char *name, char *buf, size_t cap)
 {
 	struct policy_node_view v;
@@ -36,21 +40,22 @@ static void put_expected_load(const struct node *n, const char *name, char *buf,
 			 v.expected_milli, buf, cap);
 }
 
-/* The value is no number of trips: a slow one counts for many. */
+/* The value is not a number of trips, since a slow trip counts for many. */
 struct said say_calls_times(const struct policy_reason *r)
 {
-	return say_milli(r->threshold > 0 && r->value > r->threshold ? (uint64_t)(r->value * 10 / r->threshold) * 100
-								     : 1000);
+	if (r->threshold <= 0 || r->value <= r->threshold)
+		return say_milli(1000);
+	return say_milli((uint64_t)(r->value * 10 / r->threshold) * 100);
 }
 
 void explain_why(const struct node *n, const struct policy_reason *r, char *buf, size_t cap)
 {
 	const struct policy_why_info *info = policy_why_info(r->why);
-	uint64_t is = r->value > 0 ? (uint64_t)r->value : 0, needed = r->threshold > 0 ? (uint64_t)r->threshold : 0;
+	uint64_t is = (uint64_t)MAX(r->value, 0), needed = (uint64_t)MAX(r->threshold, 0);
 	const struct policy_node *v = node_of_reason(n, r);
 	char load[200];
 
-	put_load(v, "it", v->load_milli, load, sizeof(load)); /* the name of the node stands before it */
+	put_load(v, "it", v->load_milli, load, sizeof(load)); /* Callers put the node's name before the sentence. */
 	switch (r->why) {
 	case POLICY_WHY_LOW_LOAD:
 		put_load(v, n->name, is, load, sizeof(load));
@@ -84,7 +89,7 @@ void explain_why(const struct node *n, const struct policy_reason *r, char *buf,
 		put_expected_load(n, r->node, load, sizeof(load));
 		(void)snprintf(buf, cap, "%s: with one more, it would be about as busy as this node, or busier", load);
 		break;
-	case POLICY_WHY_CROWDED: /* with those that are on their way */
+	case POLICY_WHY_CROWDED: /* This load includes the guests that are on their way. */
 		put_load(v, "it", v->export_milli, load, sizeof(load));
 		(void)snprintf(buf, cap, "%s: the process is better off where it is", load);
 		break;

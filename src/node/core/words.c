@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reads lists of words, and matches names against those that are patterns (words.h). */
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -9,8 +10,8 @@
 
 #define COMM_BYTES 15
 #define DIGITS "0123456789"
-#define UID_DIGITS 5 /* longer numbers are names, as of students */
-#define PATTERN_MAX 256 /* more than a line of the configuration file holds */
+#define UID_DIGITS 5 /* Longer numbers are user names, as those of students. */
+#define PATTERN_MAX 256 /* This is more than a line of the configuration file holds. */
 
 int words_add(struct words *list, const char *text)
 {
@@ -30,7 +31,7 @@ int words_add(struct words *list, const char *text)
 	return 0;
 }
 
-static bool is_curly_quote(const char *s) /* U+2018 to U+201F */
+static bool is_curly_quote(const char *s) /* These quotes are U+2018 to U+201F. */
 {
 	return !strncmp(s, "\xe2\x80", 2) && ((unsigned char)s[2] & 0xf8) == 0x98;
 }
@@ -81,7 +82,7 @@ static bool fits(const char *pattern, const char *word)
 	return fnmatch(pattern, word, 0) == 0 || fnmatch(pattern, word, FNM_NOESCAPE) == 0;
 }
 
-/* The kernel keeps neither a program's directory, nor more of its name than so many bytes. */
+/* The kernel keeps neither a program's directory, nor more than COMM_BYTES of its name. */
 static bool fits_program(const char *pattern, const char *comm)
 {
 	const char *slash = strrchr(pattern, '/'), *name = slash ? slash + 1 : pattern;
@@ -118,8 +119,10 @@ static bool match(const struct words *words, const char *word, bool (*fit)(const
 		memcpy(pattern, p, n);
 		pattern[n] = '\0';
 		excludes = *pattern == '!';
-		hit = is_member && words_group(pattern + excludes, group) ? is_member(arg, word, group, excludes)
-									  : fit(pattern + excludes, word);
+		if (is_member && words_group(pattern + excludes, group))
+			hit = is_member(arg, word, group, excludes);
+		else
+			hit = fit(pattern + excludes, word);
 		out |= excludes && hit;
 		in |= !excludes && hit;
 		positive |= !excludes;
@@ -158,10 +161,15 @@ static bool is_regex(const char *p)
 static bool has_number_range(const char *p)
 {
 	for (; (p = strpbrk(p, "[,")); p++) {
-		size_t from = strspn(p + 1, DIGITS), to = p[1 + from] == '-' ? strspn(p + 2 + from, DIGITS) : 0;
+		size_t from = strspn(p + 1, DIGITS), to = 0;
+		const char *end = p + 1 + from;
+		bool is_range, is_in_list;
 
-		if ((from > 1 || to > 1) && (!to ? strchr("],", p[1 + from]) && (*p == ',' || p[1 + from] == ',')
-						 : from && strchr("],", p[2 + from + to])))
+		if (*end == '-')
+			to = strspn(end + 1, DIGITS);
+		is_range = from && to && strchr("],", end[1 + to]);
+		is_in_list = !to && strchr("],", *end) && (*p == ',' || *end == ',');
+		if ((from > 1 || to > 1) && (is_range || is_in_list))
 			return true;
 	}
 	return false;
@@ -180,30 +188,36 @@ static bool is_all(const char *p)
 
 static bool ends_in_backslash(const char *p)
 {
+	assert(*p);
 	return p[strlen(p) - 1] == '\\';
 }
 
 static bool is_uid(const char *p)
 {
 	size_t n;
+	bool is_short_number, is_range;
 
 	p += strchr("@%", *p) != nullptr;
 	n = strspn(p, DIGITS);
-	return *p == '#' || strpbrk(p, "<>") ||
-	       (n && n <= UID_DIGITS && (!p[n] || (p[n] == '-' && !p[n + 1 + strspn(p + n + 1, DIGITS)])));
+	is_short_number = n && n <= UID_DIGITS;
+	is_range = p[n] == '-' && !p[n + 1 + strspn(p + n + 1, DIGITS)];
+	return *p == '#' || strpbrk(p, "<>") || (is_short_number && (!p[n] || is_range));
 }
 
 static bool is_odd_group(const char *p)
 {
-	return strchr("@%", *p) ? !p[1] || strpbrk(p, "*[") : !strncasecmp(p, "group:", 6) || *p == ':';
+	if (strchr("@%", *p))
+		return !p[1] || strpbrk(p, "*[");
+	return !strncasecmp(p, "group:", 6) || *p == ':';
 }
 
 static bool is_no_node(const char *p)
 {
-	size_t n = strspn(p, DIGITS ".*");
+	bool has_two_dots = strchr(p, '.') != strrchr(p, '.');
+	bool is_ipv4 = isdigit((unsigned char)*p) && !p[strspn(p, DIGITS ".*")] && has_two_dots;
+	bool is_ipv6 = strchr(p, ':') && !strstr(p, "[:");
 
-	return strpbrk(p, "/@%$") || (strchr(p, ':') && !strstr(p, "[:")) ||
-	       (!p[n] && isdigit((unsigned char)*p) && strchr(p, '.') != strrchr(p, '.'));
+	return strpbrk(p, "/@%$") || is_ipv4 || is_ipv6;
 }
 
 static bool is_directory(const char *p)
@@ -223,7 +237,7 @@ static const struct {
 	unsigned lists;
 	bool (*is)(const char *pattern);
 	const char *why;
-} slips[] = {
+} pitfalls[] = {
     {OF_NAMES | OF(PATHS), is_regex, "a pattern knows only *, ? and [a-z]"},
     {OF_NAMES | OF(PATHS), has_number_range, "[ ] stands for one character; for 1 to 12, write n[1-9] n1[0-2]"},
     {OF_NAMES | OF(PATHS), ends_in_backslash, "write ? for a blank, and indent a line that goes on"},
@@ -244,11 +258,11 @@ int words_check(const struct words *list, enum words_of of, char *why, size_t ca
 	for (word = strtok_r(text, " ", &save); word; word = strtok_r(nullptr, " ", &save)) {
 		const char *pattern = word + (*word == '!' && word[1] && of != WORDS_OF_PATHS);
 
-		for (size_t i = 0; i < ARRAY_SIZE(slips); i++) {
-			if (!(slips[i].lists & 1U << of) || !slips[i].is(pattern))
+		for (size_t i = 0; i < ARRAY_SIZE(pitfalls); i++) {
+			if (!(pitfalls[i].lists & 1U << of) || !pitfalls[i].is(pattern))
 				continue;
 			(void)snprintf(why, cap, "has %.60s, which would not match as it reads: %s", word,
-				       slips[i].why);
+				       pitfalls[i].why);
 			return -EINVAL;
 		}
 	}

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A host asks the home of its guest to take it away: both sides of that.
- * Promise: every request is answered, and the policy that asked hears what became of it. Must not: move anything
- * itself; that is the home's moves.c, which may find a better place than the one that was asked for.
+ * A host asks the home of its guest to take it away. This file has both sides.
+ * Promise: every request is answered, and the planner that asked hears the result. Must not: move anything itself. The
+ * home's move/moves.c does, and may find a better place than the one that was asked for.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +49,7 @@ static bool start_asked(struct tracked *t, const char *to, unsigned reason, stru
 {
 	bool must = reason != REASON_BALANCED;
 
-	/* A host that is only beginning to lack memory sends it home by its agent when it must. */
+	/* A host that is only beginning to lack memory has the agent send the guest home when it must. */
 	if (must && (!*to || t->keeps_for || spilling_is_on(t) || !strcmp(to, t->node->name)))
 		return homecoming_move(t, reason == REASON_LEAVING, asked_done, a, e);
 	return move_start(t->node, t, to, false, must ? MOVE_MUST : MOVE_BALANCE, asked_done, a, e);
@@ -64,12 +64,12 @@ void move_request_came(struct node *n, struct peer *p, const struct wire_peer_mo
 
 	wire_str_copy(to, sizeof(to), w->to);
 	if (!strcmp(to, "home") || !strcmp(to, "best"))
-		to[0] = '\0'; /* this node finds a better place for it by itself */
-	/* Only the host of a guest has a say about it. */
+		to[0] = '\0'; /* This node chooses the target itself. */
+	/* Only a guest's own host may ask to move it. */
 	if (!t || strcmp(t->host, p->name) != 0)
 		(void)err_reason(&e, REASON_NO_SUCH_PROCESS, -ESRCH, "process %lld is not on %s", (long long)w->pid,
 				 p->name);
-	/* The host may not have heard of it yet: for the sake of speed alone these stay. */
+	/* A pinned process does not move for speed alone. Its host may not have heard of the pin yet. */
 	else if (w->reason == REASON_BALANCED && tracked_treat(t) == TREAT_ALONE)
 		(void)err_reason(&e, t->family ? REASON_PINNED : REASON_NOT_FAMILY, -EBUSY,
 				 "process %d is moved by hand only", t->pid);
@@ -101,7 +101,7 @@ void move_request_home(struct node *n, struct helper *agent, const char *to, uns
 		move_request_done(n, agent, false, REASON_NODE_UNREACHABLE);
 }
 
-/* Tells the policy what became of its wish. */
+/* Reports the result of a request to the planner, and to an administrator who waits. */
 static void end_request(struct node *n, struct helper *agent, bool ok, unsigned reason, bool target_fault)
 {
 	struct policy_move m = {.id.pid = agent->pid, .ok = ok, .target_fault = target_fault, .reason = reason};
@@ -138,8 +138,8 @@ void move_requests_expire(struct node *n)
 			move_request_done(n, h, false, REASON_TIMEOUT);
 }
 
-/* Whether a node's CPUs will do, and whether it lets the guest in, depends on the guest and its home. That it takes
- * nobody, the gossip tells. */
+/* Returns true if a target would refuse every guest for this reason. Whether its CPUs fit, and whether it admits a
+ * guest, depends on the guest and its home. Gossip reports a node that takes no guests at all. */
 static bool holds_for_all(unsigned reason)
 {
 	return reason_kind(reason) == REASON_KIND_node && reason != REASON_NODE_CPU && reason != REASON_NODE_BLOCKED;

@@ -9,13 +9,15 @@ struct helper;
 struct node;
 struct peer;
 
-void move_request_home(struct node *n, struct helper *agent, const char *to,
-		       unsigned reason); /* host: take it to `to` */
-void move_request_came(struct node *n, struct peer *p, const struct wire_peer_move_request *m); /* home */
-void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *m); /* host */
-void move_request_done(struct node *n, struct helper *agent, bool ok,
-		       unsigned reason); /* host: the policy hears of it */
-void move_requests_peer_lost(struct node *n, const struct peer *p); /* host */
-void move_requests_expire(struct node *n); /* host: once a second */
+/* The host asks for the guest to be taken to the node `to`. */
+void move_request_home(struct node *n, struct helper *agent, const char *to, unsigned reason);
+/* The home has got a request. */
+void move_request_came(struct node *n, struct peer *p, const struct wire_peer_move_request *m);
+/* The host has got the answer. */
+void move_request_answered(struct node *n, struct peer *p, const struct wire_peer_move_result *m);
+/* The host ends a request without an answer, and tells its planner. */
+void move_request_done(struct node *n, struct helper *agent, bool ok, unsigned reason);
+void move_requests_peer_lost(struct node *n, const struct peer *p); /* The host fails its requests to that home. */
+void move_requests_expire(struct node *n); /* The host calls this once a second. */
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Processors: each host gets a part of the job's limit, by the number of the job's guests that it has; its kernel holds
- * them to it (src/launch/quotas.c). Memory: guests come home while they have more together than the job has left, and
- * here the kernel does what the limit is for.
+ * Each host gets a part of the job's processors, by the number of the job's guests that it has, and its kernel enforces
+ * that (src/launch/quotas.c). Guests come home while together they have more memory than the job has left, and home's
+ * kernel then enforces the limit.
  * Promise: a host that has missed its part is told again within AGAIN_NS. Must not: change the job's own control group.
  */
 #include "job_limits.h"
@@ -20,7 +20,7 @@
 #include "shared_pages.h"
 
 #define AGAIN_NS (10 * NSEC_PER_SEC)
-#define LOOK_NS (4 * NSEC_PER_SEC)
+#define CHECK_NS (4 * NSEC_PER_SEC)
 
 /* ---- processors -------------------------------------------------------------------------------------------------- */
 
@@ -48,7 +48,8 @@ static int by_job_and_host(const void *a, const void *b)
 	return r ? r : strcmp(x->host, y->host);
 }
 
-/* All that are away and have a limit, in that order; none if there is no memory. The caller frees v. */
+/* Returns the processes that are away and have a limit, sorted by job and host, or none if memory is short. The caller
+ * frees v. */
 static struct guests limited_guests(struct node *n)
 {
 	struct guests g = {0};
@@ -95,7 +96,7 @@ void job_limits_offer(struct tracked *t, const struct peer *p, struct wire_peer_
 	offer->job_milli = part_of(&t->job, there, all);
 }
 
-/* v: the n guests of one job. */
+/* Shares a job's processors among the hosts of its n guests, which are in v. */
 static void share_out(struct node *node, struct tracked **v, size_t n)
 {
 	uint64_t now = clock_mono_ns();
@@ -119,8 +120,9 @@ static void share_out(struct node *node, struct tracked **v, size_t n)
 
 /* ---- memory ------------------------------------------------------------------------------------------------------ */
 
-/* Until its memory has followed it, the deputy has that too, and the job's group counts it. What it would share with
- * its parent counts only there: to bring it home for that would make it real. */
+/* Returns the guest's memory that home does not count. Until that has followed the guest, the deputy has it too, and
+ * the job's group counts it. Pages that the guest would share with its parent count only for the parent, since bringing
+ * the guest home would only copy them. */
 static uint64_t only_away(const struct tracked *t)
 {
 	uint64_t all = t->shepherd->rss, here = 0;
@@ -134,7 +136,7 @@ static uint64_t only_away(const struct tracked *t)
 
 struct sum {
 	uint64_t group, bytes;
-	bool exact; /* else at most that, for which no file is read */
+	bool exact; /* If this is false, the sum is an upper bound, for which no file is read. */
 };
 
 static void add_memory(struct node *n, struct tracked *t, void *arg)
@@ -158,7 +160,7 @@ void job_limits_check(struct tracked *t)
 	struct policy_event ev = {.type = POLICY_EV_GROUP, .now_ns = clock_mono_ns(), .group.pid = t->pid};
 
 	job_find(&t->job, t->node->name, t->pid);
-	t->job_looked_ns = ev.now_ns;
+	t->job_checked_ns = ev.now_ns;
 	if (!t->shepherd || !t->job.memory_group || memory_away(t, false) <= t->job.memory)
 		return;
 	ev.group.away_bytes = memory_away(t, true);
@@ -169,10 +171,10 @@ void job_limits_check(struct tracked *t)
 /* ---- each second ------------------------------------------------------------------------------------------------- */
 
 /* A guest that sleeps has no new figures, but its job may have grown. */
-static void look_again(struct node *n, struct tracked *t, void *arg)
+static void check_again(struct node *n, struct tracked *t, void *arg)
 {
 	if (tracked_has_host(t) && !t->move && (t->job.memory_group || t->job.name[0]) &&
-	    clock_mono_ns() - t->job_looked_ns > LOOK_NS)
+	    clock_mono_ns() - t->job_checked_ns > CHECK_NS)
 		job_limits_check(t);
 }
 
@@ -180,7 +182,7 @@ void job_limits_second(struct node *n)
 {
 	struct guests g;
 
-	tracked_each(n, look_again, nullptr);
+	tracked_each(n, check_again, nullptr);
 	g = limited_guests(n);
 	for (size_t first = 0, end; first < g.n; first = end) {
 		for (end = first + 1; end < g.n && strcmp(g.v[end]->job.name, g.v[first]->job.name) == 0;)

@@ -2,11 +2,11 @@
 /*
  * The workers of a pool share their parent's data, and cost home nearly nothing. Each one that has been away has all of
  * it for itself, and a call or a signal may bring it home at any time.
- * Promise: only so many leave unasked as the planner has room for their copies, at home and in their job. Must not:
+ * Promise: only so many leave unasked as there is free memory for their copies, at home and in their job. Must not:
  * keep a process from coming home.
  *
  * The daemon may not read smaps. So a child that has executed no program counts as sharing all that it or its parent
- * has, whichever is less. That needs no record, and holds for a child that was born on a host.
+ * has, whichever is less. That needs no record, and holds for a child that was forked on a host.
  */
 #include "shared_pages.h"
 
@@ -19,9 +19,9 @@
 #include "node/process/processes.h"
 #include "node/process/sample.h"
 
-#define FEW (16ULL << 20) /* bytes that are not worth a look */
+#define FEW (16ULL << 20) /* So few bytes are not worth checking. */
 
-/* Wherever it computes. */
+/* Returns the process's size, wherever it computes. */
 static uint64_t size_of(const struct node *n, const struct proc_stat *st)
 {
 	const struct tracked *t = tracked_find(n, st->pid);
@@ -47,7 +47,7 @@ uint64_t shared_pages_with_parent(const struct tracked *t)
 	return between(t->node, &st, &parent);
 }
 
-/* With its parent, or with a child of its first thread. */
+/* Returns the bytes that the process shares with its parent, or with a child of its first thread. */
 static uint64_t shared_by(const struct tracked *t)
 {
 	_cleanup_fclose_ FILE *children = nullptr;
@@ -67,7 +67,7 @@ static uint64_t shared_by(const struct tracked *t)
 }
 
 struct copies {
-	uint64_t group; /* of a job's memory */
+	uint64_t group; /* This group limits a job's memory. */
 	uint64_t of_all, of_job; /* bytes */
 };
 
@@ -95,12 +95,12 @@ int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e)
 	struct copies c = {0};
 	struct job job;
 
-	if (!bytes || (pressed && bytes < measure_size_now(t) / 2)) /* it frees more than it may cost */
+	if (!bytes || (pressed && bytes < measure_size_now(t) / 2)) /* The move frees more than it may cost. */
 		return 0;
 	job_find(&job, n->name, t->pid);
 	c.group = job.memory_group;
 	tracked_each(n, add_copy, &c);
-	sampler_memory(n->sampler); /* the parent may just have loaded its data */
+	sampler_memory(n->sampler); /* The parent may just have loaded its data. */
 	room = policy_room_for_copies(n->sampler->mem_free, c.of_all);
 	if (bytes > room)
 		return refuse(e, t, bytes, "its home", room);

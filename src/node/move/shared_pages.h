@@ -8,9 +8,9 @@
 
 struct tracked;
 
-/* Bytes that it would share with its parent at most, if both were at home. 0 also for a few MiB. */
+/* Returns at most how many bytes the process would share with its parent if both were at home. A few MiB count as 0. */
 uint64_t shared_pages_with_parent(const struct tracked *t);
-/* May the process leave home unasked? pressed: home is short of memory. 0, or -EBUSY with e. */
+/* Returns 0 if the process may leave home unasked, or -EBUSY with e. `pressed` says that home is short of memory. */
 [[nodiscard]] int shared_pages_allow(const struct tracked *t, bool pressed, struct err *e);
 
 #endif

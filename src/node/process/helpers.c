@@ -2,7 +2,6 @@
 /* Finds helpers, sends to them, and measures their guests. Must not: read what they send; see helper_messages.c. */
 #include "helpers.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -107,7 +106,7 @@ unsigned helpers_guests(const struct node *n)
 	return k;
 }
 
-/* Not by the last sample, which lacks a guest that has just come. */
+/* This does not use the last sample, which lacks a guest that has just arrived. */
 pid_t helper_read_guest(const struct helper *h, struct proc_stat *ret)
 {
 	_cleanup_fclose_ FILE *children = h->guest ? nullptr : proc_open_children(h->os_pid, h->os_pid);
@@ -120,7 +119,6 @@ pid_t helper_read_guest(const struct helper *h, struct proc_stat *ret)
 	return 0;
 }
 
-/* What a guest has in memory now; what its agent said a moment ago if that cannot be had. */
 uint64_t helper_guest_bytes(const struct helper *h)
 {
 	struct proc_stat st;
@@ -130,7 +128,6 @@ uint64_t helper_guest_bytes(const struct helper *h)
 	return st.rss_pages > 0 ? (uint64_t)(st.rss_pages * h->node->sampler->page_size) : 0;
 }
 
-/* Free memory, less what is still to follow the guests that have come within that time. */
 uint64_t helpers_free_memory(const struct node *n, uint64_t within_ns)
 {
 	uint64_t left = n->sampler->mem_free, now = clock_mono_ns();

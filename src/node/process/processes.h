@@ -97,7 +97,7 @@ struct tracked {
 	struct measured measured;
 	uint64_t away_cpu_us, away_cpu_sys_us; /* CPU time used on hosts, as the shepherds said */
 	struct job job; /* while it is away: job_limits.c */
-	uint64_t job_looked_ns;
+	uint64_t job_checked_ns;
 	struct { /* to its host, of what the job's guests may use there */
 		uint32_t cpu_milli;
 		uint64_t ns;

@@ -27,6 +27,7 @@ static int get_notifier(struct tracked *t)
 {
 	struct safety *s = &t->shepherd->safety;
 
+	assert(t->shepherd->kind == HELPER_SHEPHERD);
 	if (s->has_notifier)
 		return s->notifier;
 	s->user = t->ruid;
@@ -74,7 +75,7 @@ static void tell_protection(struct tracked *t)
 		memcpy(s->told, told, sizeof(told));
 }
 
-/* The shepherd says it to the host, and once more to each host that comes after. */
+/* The shepherd passes the settings on to its host, and to each later host. */
 void tracked_tell_shepherd(struct tracked *t)
 {
 	struct helper *h = t->shepherd;

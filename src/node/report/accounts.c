@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/*
- * See accounts.h. Samples see only processes that live for long enough. The kernel adds the CPU time of all to that of
- * their parents' children, so what the root's parent has of that beyond the samples is the time of short ones.
- */
+/* See accounts.h. Samples see only processes that live for long enough. The kernel adds the CPU time of every process
+ * to its parent's total for children. So what that total of the root's parent has beyond the samples is the time of
+ * short processes. */
 #include "accounts.h"
 
 #include <stdlib.h>
@@ -15,13 +14,13 @@
 #include "node/process/sample.h"
 #include "explain.h"
 
-#define SHARES_MOST 256 /* that an account keeps apart; the time of further programs counts as unseen */
+#define SHARES_MOST 256 /* An account keeps so many apart. The time of further programs counts as unseen. */
 #define STAYS_TOLD 5
-#define NODES_TOLD 12 /* an event must fit into HISTORY_LINE_MAX */
-#define NEGLIGIBLE 20 /* a program with less than this part of home's time is not told */
-#define WELL_SPREAD 0.75 /* of the cluster's processors */
+#define NODES_TOLD 12 /* An event must fit into HISTORY_LINE_MAX. */
+#define NEGLIGIBLE 20 /* A program with less than this part of home's time is not listed. */
+#define WELL_SPREAD 0.75 /* A job that had this share of the cluster's processors gets no advice. */
 
-/* CPU time of a program at home for one reason, or of all on one host. */
+/* A share is the CPU time of one program at home for one reason, or of all programs on one host. */
 struct share {
 	char name[NODE_NAME_MAX + 1];
 	unsigned reason;
@@ -36,7 +35,7 @@ struct shares {
 struct account {
 	struct account *next;
 	pid_t root, parent;
-	uint64_t parent_start, before_us; /* what the parent's children had used at the beginning */
+	uint64_t parent_start, before_us; /* The parent's children had used before_us at the start. */
 	uint64_t sampled_us;
 	struct shares stays, hosts;
 };
@@ -96,7 +95,7 @@ static void charge_home(struct node *n, struct tracked *t, void *arg)
 	if (!a)
 		return;
 	a->sampled_us += p->cpu_us - t->charged.home_us;
-	if (!t->host[0]) /* else it is the deputy's */
+	if (!t->host[0]) /* Otherwise the time is the deputy's. */
 		add_share(&a->stays, p->comm, explain_stays_for(n, t), p->cpu_us - t->charged.home_us);
 	t->charged.home_us = p->cpu_us;
 }
@@ -233,7 +232,7 @@ static const char *advice_for(unsigned reason)
 	    {{REASON_NO_CLUSTER}, "Add a node: `godwit token` says how."},
 	};
 
-	if (!reason) /* nothing worth telling has stayed */
+	if (!reason) /* Nothing worth listing has stayed at home. */
 		return MORE_IF_IDLE;
 	for (size_t i = 0; i < ARRAY_SIZE(table); i++)
 		for (size_t k = 0; k < ARRAY_SIZE(table[i].reasons); k++)
@@ -250,7 +249,7 @@ static unsigned reason_of(const json_t *stay)
 	return reason_find(word);
 }
 
-/* That with the most CPU time, of all programs together. */
+/* Returns the reason with the most CPU time, summed over all programs. */
 static unsigned main_reason(const json_t *stayed)
 {
 	unsigned best = REASON_NONE;

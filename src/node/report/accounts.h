@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Where a family of `godwit run --report` has computed, and why at home.
- * Promise: other families cost one look at an empty list. Must not: outlive the daemon, or change a decision.
+ * Accounts of where a family of `godwit run --report` has computed, and why at home.
+ * Promise: other families cost one check of an empty list. Must not: outlive the daemon, or change a decision.
  */
 #ifndef GODWIT_NODE_ACCOUNTS_H
 #define GODWIT_NODE_ACCOUNTS_H
@@ -13,11 +13,11 @@
 struct node;
 struct tracked;
 
-/* For a root whose parent waits for it, and for nothing else. To repeat it does nothing. */
+/* Opens an account for a root whose parent waits for it and for nothing else. A second call does nothing. */
 void accounts_open(struct tracked *root);
-void accounts_second(struct node *n); /* after each sample */
-void accounts_away(struct tracked *t, uint64_t us); /* with all figures of its host: it has used so much more */
-/* At the end of a root: the field "report" of its last event, or nullptr if it has no account. */
+void accounts_second(struct node *n); /* Charges the time at home, after each sample. */
+void accounts_away(struct tracked *t, uint64_t us); /* Charges so much more time to the process's host. */
+/* Ends the root's account. Returns the field "report" of its last event, or nullptr if it has no account. */
 json_t *accounts_close(struct node *n, pid_t root);
 /* Adds the sentences and sums to an event's report, which the history does not store. */
 void accounts_explain(json_t *event);

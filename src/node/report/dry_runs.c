@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * See looks.h. Only a shepherd can tell whether a process is confined, and the balancer asks one only when it has found
- * a better node. Without a look, a busy cluster would blame the loads for a process that can never leave.
- * Promise: at most BATCH looks a second, and none while nobody watches. Must not: stop or move a process.
+ * See dry_runs.h. Only a shepherd can tell whether a process is confined, and the balancer asks one only when it has
+ * found a better node. Without a dry run, a busy cluster would blame the loads for a process that can never leave.
+ * Promise: at most BATCH dry runs start in a second, and none while no user watches. Must not: stop or move a process.
  */
 #include "dry_runs.h"
 
@@ -13,21 +13,21 @@
 #include "explain.h"
 
 #define BATCH 8
-#define WAIT_NS (700 * NSEC_PER_MSEC) /* for a batch */
-#define CONFINED_NS (8 * NSEC_PER_SEC) /* between two looks: less than tracked_confined() shows a reason */
+#define WAIT_NS (700 * NSEC_PER_MSEC) /* A batch is awaited for so long. */
+#define CONFINED_NS (8 * NSEC_PER_SEC) /* This interval is shorter than tracked_confined() shows a reason. */
 #define FREE_NS (30 * NSEC_PER_SEC)
 
-static uint64_t batch_ns; /* when the last one has begun */
+static uint64_t batch_ns; /* The last batch started then. */
 
 struct batch {
 	uid_t uid;
 	bool all;
 	uint64_t now;
-	struct tracked *due[BATCH]; /* those whose last look is longest ago */
+	struct tracked *due[BATCH]; /* These processes were checked longest ago. */
 	unsigned n;
 };
 
-static void looked(struct node *n, void *arg, const struct move_result *r)
+static void on_dry_run_done(struct node *n, void *arg, const struct move_result *r)
 {
 	struct tracked *t = tracked_find(n, (pid_t)(intptr_t)arg);
 
@@ -37,16 +37,18 @@ static void looked(struct node *n, void *arg, const struct move_result *r)
 
 bool dry_run_is_under_way(const struct tracked *t)
 {
-	return t && t->move && t->move->fn == looked;
+	return t && t->move && t->move->fn == on_dry_run_done;
 }
 
 static void add_due(struct node *n, struct tracked *t, void *arg)
 {
 	struct batch *b = arg;
 	unsigned newest = 0;
+	bool is_watched = b->all || t->ruid == b->uid;
+	bool is_left_alone = !t->host[0] && !t->move && !t->shepherd && !t->confined;
+	bool is_fresh = t->seen_ns && b->now < t->seen_ns + (t->seen_confined ? CONFINED_NS : FREE_NS);
 
-	if ((!b->all && t->ruid != b->uid) || t->host[0] || t->move || t->shepherd || t->confined ||
-	    (t->seen_ns && b->now < t->seen_ns + (t->seen_confined ? CONFINED_NS : FREE_NS)) || !explain_by_loads(n, t))
+	if (!is_watched || !is_left_alone || is_fresh || !explain_by_loads(n, t))
 		return;
 	if (b->n < BATCH) {
 		b->due[b->n++] = t;
@@ -69,11 +71,12 @@ bool dry_runs_start(struct node *n, uid_t uid, bool all)
 		struct tracked *t = b.due[i];
 
 		batch_ns = b.now;
-		tracked_note_confined(t, tracked_confined(t)); /* also a look that fails is not repeated at once */
-		(void)move_start(n, t, n->name, true, MOVE_BY_HAND, looked, (void *)(intptr_t)t->pid, nullptr);
+		/* A dry run that fails is not repeated at once either. */
+		tracked_note_confined(t, tracked_confined(t));
+		(void)move_start(n, t, n->name, true, MOVE_BY_HAND, on_dry_run_done, (void *)(intptr_t)t->pid, nullptr);
 	}
 	for (const struct move *m = n->moves; m && b.now < batch_ns + WAIT_NS; m = m->next)
-		if (m->fn == looked)
+		if (m->fn == on_dry_run_done)
 			return true;
 	return false;
 }

@@ -20,9 +20,9 @@
 #include "explain.h"
 
 #define COMMAND_MAX 256
-#define RATES_NS (5 * NSEC_PER_SEC) /* a shepherd reports within four seconds, unless nothing changes */
+#define RATES_NS (5 * NSEC_PER_SEC) /* A shepherd reports within four seconds, unless nothing changes. */
 
-/* argv with spaces between, or [comm] for one that has none. */
+/* Returns the arguments with blanks between them, or [comm] for a process that has none. */
 static json_t *command_of(pid_t pid, const char *comm)
 {
 	char text[COMMAND_MAX];
@@ -41,7 +41,7 @@ static json_t *command_of(pid_t pid, const char *comm)
 	return json_text(text);
 }
 
-/* The one thing to say about a process: why it does not move, or why it came home; or that it cannot be reached. */
+/* Returns the one reason to show: why the process does not move, why it came home, or that it cannot be reached. */
 static unsigned reason_of(const struct node *n, const struct tracked *t)
 {
 	char text[ERR_TEXT_MAX];
@@ -63,14 +63,16 @@ static unsigned reason_of(const struct node *n, const struct tracked *t)
 		return spilling_is_on(t) ? REASON_SPILLS : REASON_NONE;
 	if (program_must_stay(n, t->comm))
 		return REASON_PROGRAM;
-	return t->last_home_reason ? t->last_home_reason : t->family ? REASON_NONE : automatic_reason(n, t);
+	if (t->last_home_reason)
+		return t->last_home_reason;
+	return t->family ? REASON_NONE : automatic_reason(n, t);
 }
 
 json_t *row_usage(const struct node *n, const struct tracked *t)
 {
 	const struct usage *u = &t->usage;
 
-	/* All its I/O is made at home. */
+	/* All the process's I/O is made at home. */
 	return json_pack("{s:f, s:f, s:[{s:s, s:f, s:f}]}", "cpu", usage_rate(u, u->cpu_us) / 1e6, "calls_per_s",
 			 usage_rate(u, u->calls), "io", "node", n->name, "sent_per_s", usage_rate(u, u->sent),
 			 "received_per_s", usage_rate(u, u->received));
@@ -78,10 +80,12 @@ json_t *row_usage(const struct node *n, const struct tracked *t)
 
 const char *row_place_state(const struct tracked *t)
 {
-	return tracked_on_disk(t) ? "frozen" : t->host[0] ? "away" : "home";
+	if (tracked_on_disk(t))
+		return "frozen";
+	return t->host[0] ? "away" : "home";
 }
 
-/* Of a process that is away, /proc shows how its deputy is held. */
+/* For a process that is away, /proc only shows how its deputy is held. */
 static const char *state_of(const struct tracked *t, const struct sample_proc *p)
 {
 	bool away = t->host[0];
@@ -93,12 +97,30 @@ static const char *state_of(const struct tracked *t, const struct sample_proc *p
 	return row_place_state(t);
 }
 
+static bool has_fresh_rates(const struct tracked *t)
+{
+	return tracked_has_host(t) && t->shepherd && clock_mono_ns() < t->shepherd->figures_ns + RATES_NS;
+}
+
+static uint32_t cpu_milli_of(const struct tracked *t, const struct sample_proc *p)
+{
+	if (has_fresh_rates(t))
+		return t->shepherd->cpu_milli;
+	return p && !t->host[0] ? p->cpu_milli : 0;
+}
+
+static uint64_t memory_of(const struct tracked *t, const struct sample_proc *p)
+{
+	if (t->host[0] && t->shepherd)
+		return t->shepherd->rss;
+	return p ? p->rss : 0;
+}
+
 json_t *row_of_process(const struct node *n, struct tracked *t)
 {
 	const struct sample_proc *p = sampler_find(n->sampler, t->pid);
-	const struct helper *h = t->shepherd;
 	unsigned reason = reason_of(n, t);
-	bool away = t->host[0], works = tracked_has_host(t) && h && clock_mono_ns() < h->figures_ns + RATES_NS;
+	uint32_t calls_per_s = has_fresh_rates(t) ? t->shepherd->calls_per_s : 0;
 	char comm[sizeof(t->comm)], why[ERR_TEXT_MAX];
 	json_t *row;
 
@@ -109,18 +131,10 @@ json_t *row_of_process(const struct node *n, struct tracked *t)
 	    "{s:i, s:I, s:o, s:s, s:s, s:s, s:i, s:b, s:s, s:f, s:I, s:I, s:i, s:f, s:s, s:o, s:o, s:o, s:o}", "pid",
 	    t->pid, "uid", (json_int_t)t->ruid, "user", json_text(user_to_show(t->ruid).name), "home", n->name, "node",
 	    tracked_place(n, t), "state", state_of(t, p), "family", t->family, "pinned", t->treat == TREAT_ALONE,
-	    "treat", treat_word(t->treat), "cpu",
-	    (works        ? h->cpu_milli
-	     : p && !away ? p->cpu_milli
-			  : 0) /
-		1000.0,
-	    "cpu_us", (json_int_t)(p ? p->cpu_us : 0) + (json_int_t)t->away_cpu_us, "memory",
-	    (json_int_t)(away && h ? h->rss
-			 : p       ? p->rss
-				   : 0),
-	    "moves", (int)t->moves, "calls_per_s", (double)(works ? h->calls_per_s : 0), "reason", reason_word(reason),
-	    "why", json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm), "usage",
-	    row_usage(n, t));
+	    "treat", treat_word(t->treat), "cpu", cpu_milli_of(t, p) / 1000.0, "cpu_us",
+	    (json_int_t)(p ? p->cpu_us : 0) + (json_int_t)t->away_cpu_us, "memory", (json_int_t)memory_of(t, p),
+	    "moves", (int)t->moves, "calls_per_s", (double)calls_per_s, "reason", reason_word(reason), "why",
+	    json_text(why), "comm", json_text(comm), "command", command_of(t->pid, comm), "usage", row_usage(n, t));
 	explain_tracked(n, t, row);
 	return row;
 }
@@ -143,13 +157,15 @@ json_t *row_of_guest(const struct node *n, const struct helper *h)
 
 static const char *node_state_word(const struct node *n, const struct policy_node_view *v, const struct peer *p)
 {
+	if (v->health == POLICY_SELF && !n->keys)
+		return "single";
 	if (v->health == POLICY_SELF)
-		return n->keys ? n->leaving ? "leaving" : "up" : "single";
+		return n->leaving ? "leaving" : "up";
 	if (p && p->trouble == PEER_VERSION)
 		return "version";
 	if (p && p->trouble == PEER_KEY)
 		return "key";
-	if (p && p->trouble == PEER_UNREACHABLE && !peer_connected(p)) /* whatever others hear of it */
+	if (p && p->trouble == PEER_UNREACHABLE && !peer_connected(p)) /* What other nodes hear of it does not count. */
 		return "unreachable";
 	if (v->health == POLICY_DEAD)
 		return "dead";
@@ -190,7 +206,7 @@ static json_t *node_json(struct node *n, const struct policy_node_view *v)
 	return o;
 }
 
-/* A node that refused us, or that we know by name only, has no entry in the policy. */
+/* A node that has refused us, or that we know by name only, has no entry in the planner. */
 static json_t *peer_json(const struct peer *p)
 {
 	const char *state = p->trouble == PEER_FINE ? "unknown" : peer_trouble_word(p->trouble);

@@ -21,18 +21,20 @@ static void trace_order(struct helper *h)
 	struct wire_helper_trace_on m = {.on = h->traces != nullptr};
 
 	for (const struct trace *t = h->traces; t; t = t->next)
-		m.on = t->all ? TRACE_SERVED : m.on;
+		if (t->all)
+			m.on = TRACE_SERVED;
 	(void)!helper_send(h, NODE_FRAME(h->node, helper_trace_on, &m), -1);
 }
 
-/* Takes it off its helper; the request is still to be answered. */
+/* Removes the trace from its helper, and returns the request, which is still to be answered. */
 static struct request *trace_take(struct trace *t)
 {
 	struct request *req = t->req;
 	struct trace **p;
 
 	for (p = &t->helper->traces; *p != t; p = &(*p)->next)
-		;
+		assert(*p);
+	assert(req->gone_arg == t);
 	*p = t->next;
 	free(t);
 	req->gone = nullptr;
@@ -68,9 +70,15 @@ int helper_trace(struct helper *h, struct request *req, bool all, struct err *e)
 	return 0;
 }
 
+static const char *served_word(unsigned by)
+{
+	if (by == SERVED_HOME)
+		return "home";
+	return by == SERVED_DIRECT ? "direct" : "kept";
+}
+
 void traces_report(struct helper *h, const struct wire_helper_trace *m)
 {
-	const char *served = m->by == SERVED_HOME ? "home" : m->by == SERVED_DIRECT ? "direct" : "kept";
 	struct trace *t;
 	char line[1001];
 
@@ -78,6 +86,7 @@ void traces_report(struct helper *h, const struct wire_helper_trace *m)
 	for (t = h->traces; t; t = t->next) {
 		if (m->by == SERVED_HOME || t->all)
 			req_continue(t->req, json_pack("{s:I, s:I, s:o, s:s}", "time_ns", (json_int_t)m->time_ns, "us",
-						       (json_int_t)m->us, "line", json_text(line), "served", served));
+						       (json_int_t)m->us, "line", json_text(line), "served",
+						       served_word(m->by)));
 	}
 }
