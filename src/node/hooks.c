@@ -2,6 +2,8 @@
 /* Connects each notification to the parts that need it, in the order in which they hear of it. Must not: decide. */
 #include "hooks.h"
 
+#include "membership.h"
+#include "peer_messages.h"
 #include "node/api/methods.h"
 #include "node/balance/start_queue.h"
 #include "node/cluster/gossip.h"
@@ -10,9 +12,7 @@
 #include "node/host/exec.h"
 #include "node/host/move_requests.h"
 #include "node/host/offers.h"
-#include "membership.h"
 #include "node/move/moves.h"
-#include "peer_messages.h"
 #include "node/process/measure.h"
 #include "node/process/processes.h"
 #include "node/report/lifecycle.h"

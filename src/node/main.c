@@ -140,7 +140,7 @@ static void on_signal(void *arg, int signo)
 	struct err e = {0};
 
 	if (signo == SIGHUP)
-		(void)!admission_reload(n, &e); /* what is wrong is in the log */
+		(void)!admission_reload(n, &e); /* Mistakes are in the log. */
 	else if (signo == HELPER_PROOF_SIGNAL)
 		roster_signalled(n, loop_signal_sender(n->loop));
 	else
@@ -149,7 +149,7 @@ static void on_signal(void *arg, int signo)
 
 /* ---- privileges ------------------------------------------------------------------------------------------------- */
 
-/* The user to run as. Without root there is no choice. */
+/* Finds the user to run as. Only root has that choice. */
 static int find_user(struct node *n, struct passwd **ret, struct err *e)
 {
 	struct passwd *pw = nullptr;
@@ -165,9 +165,9 @@ static int find_user(struct node *n, struct passwd **ret, struct err *e)
 	return 0;
 }
 
-/* The state directory, with the files of its former owner. That is root if it was made just now, or if somebody has
- * given all of it to root, as systemd does at each start with a StateDirectory=. It is nobody on a node that had no
- * user godwit. A file that has a second name somewhere is none of ours. */
+/* Gives the state directory and the files of its former owner to the user. That owner is root if the directory is new,
+ * or was given to root, as systemd does at each start with a StateDirectory=. It is the user nobody on a node that had
+ * no user godwit. A file with a second link is not ours. */
 static int give_state(const char *path, uid_t former, const struct passwd *pw)
 {
 	const struct dirent *entry;
@@ -189,7 +189,7 @@ static int give_state(const char *path, uid_t former, const struct passwd *pw)
 	return lchown(path, pw->pw_uid, pw->pw_gid);
 }
 
-/* Directories of ours; the state directory belongs to the daemon's user from the moment it is made. */
+/* Makes the daemon's directories. The state directory belongs to the daemon's user from the moment that it is made. */
 static int prepare_dirs(const struct node *n, const struct passwd *pw, struct err *e)
 {
 	struct stat st;
@@ -209,12 +209,12 @@ static int prepare_dirs(const struct node *n, const struct passwd *pw, struct er
 	return 0;
 }
 
-/* From here on: another user with the groups that it was given, and no capability in any set. */
+/* Becomes the user, with that user's groups and no capability in any set. */
 static int drop_privileges(const struct passwd *pw, struct err *e)
 {
 	int cap;
 
-	/* The bounding set first: afterwards the right to change it is gone. The end of the set is -EINVAL. */
+	/* The bounding set comes first, since the right to change it is gone afterwards. EINVAL marks its end. */
 	for (cap = 0; pw && prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0; cap++)
 		;
 	if (pw && pw->pw_uid != 0 &&
@@ -223,11 +223,11 @@ static int drop_privileges(const struct passwd *pw, struct err *e)
 		return err_set(e, -errno, "cannot become user %s: %s", pw->pw_name, strerror(errno));
 	if (rights_keep(OWN_DAEMON) < 0)
 		return err_set(e, -EPERM, "the capabilities cannot be dropped");
-	(void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* it knows the keys of links and clients */
+	(void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0); /* The daemon knows the keys of links and clients. */
 	return 0;
 }
 
-/* From here on it can execute no program. */
+/* From here on, the daemon can execute no program. */
 static int enter_filter(struct err *e)
 {
 	struct err why = {0};
@@ -267,8 +267,8 @@ static int open_sockets(struct node *n, struct err *e)
 	r = control_open(n->loop, path, node_methods, n, n->uid, interface_text, &n->control, e);
 	if (r < 0)
 		return r;
-	/* Everybody may connect: a helper that has dropped to its user comes back through here. process/helpers.c says
-	 * who is believed. */
+	/* Every user may connect, since a helper that has dropped to its user comes back this way. helper_messages.c
+	 * decides whom to trust. */
 	(void)snprintf(path, sizeof(path), "%s/helper.sock", n->cfg.run_dir);
 	n->helper_fd = sock_listen_unix(path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0666, e);
 	if (n->helper_fd < 0)
@@ -290,7 +290,7 @@ static int watch_signals(struct node *n, struct err *e)
 	sigset_t set;
 
 	(void)signal(SIGPIPE, SIG_IGN);
-	(void)signal(SIGCHLD, SIG_IGN); /* as the first process of a container, it inherits orphans */
+	(void)signal(SIGCHLD, SIG_IGN); /* As the first process of a container, the daemon inherits orphans. */
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGTERM);
 	(void)sigaddset(&set, SIGINT);
@@ -329,8 +329,8 @@ static int start_daemon(struct node *n, struct err *e)
 	r = loop_new(&n->loop);
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	prompt_raise_daemon(); /* it must answer, and send processes away, above all where there is too much to do */
-	(void)!oom_protect(); /* godwit doctor tells if it has none */
+	prompt_raise_daemon(); /* The daemon must answer and send processes away, above all on an overloaded node. */
+	(void)!oom_protect(); /* godwit doctor reports a failure. */
 	if (prepare_dirs(n, pw, e) < 0 || record_open(n, e) < 0 || open_sockets(n, e) < 0 ||
 	    key_monitor_start(n, e) < 0 || drop_privileges(pw, e) < 0)
 		return e->code;
@@ -415,7 +415,7 @@ static void stop_daemon(struct node *n)
 		(void)close(n->exec->fd);
 }
 
-/* --check-config, --show-config */
+/* Implements --check-config and --show-config. */
 static int check_config(struct node *n, unsigned files, struct err *e)
 {
 	int r;
@@ -434,13 +434,13 @@ static int check_config(struct node *n, unsigned files, struct err *e)
 
 int main(int argc, char **argv)
 {
-	static struct node n; /* too big for comfort on a stack */
+	static struct node n; /* The struct is too big for a stack. */
 	struct err e = {0};
 	unsigned files = 0;
 	int r;
 
 	log_open("godwitd", LOG_INFO_);
-	(void)umask(022); /* users have to reach the sockets; each file has a mode of its own */
+	(void)umask(022); /* Users have to reach the sockets. Each file gets a mode of its own. */
 	if (!make_parts(&n)) {
 		log_error("out of memory");
 		return 1;
@@ -459,7 +459,7 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	if (config_read(&n.cfg, !n.cfg.check_only, &n.settings, &files, &e) < 0)
-		return 1; /* each mistake was logged */
+		return 1; /* Each mistake was logged. */
 	config_merge(&n.cfg, &n.settings);
 	if (n.cfg.check_only || n.cfg.show_only) {
 		r = check_config(&n, files, &e);

@@ -14,7 +14,6 @@
 #include "node/host/move_requests.h"
 #include "node/host/offers.h"
 #include "node/move/moves.h"
-#include "node/process/helpers.h"
 #include "node/report/doctor.h"
 #include "node/report/overview.h"
 #include "wire/reasons.h"

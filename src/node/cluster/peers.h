@@ -17,10 +17,10 @@ struct node;
 
 enum peer_trouble { PEER_FINE, PEER_UNREACHABLE, PEER_VERSION, PEER_KEY, PEER_TROUBLE__MAX };
 
-struct doctor_offer { /* the dry run that another node was asked for */
+struct doctor_offer { /* report/doctor.c has asked the peer for this dry run. */
 	uint64_t sent_ns;
 	uint64_t mig; /* 0: no answer is awaited */
-	char misfit[ERR_TEXT_MAX]; /* what it has against this node's CPU */
+	char misfit[ERR_TEXT_MAX]; /* The peer has this against this node's CPU. */
 };
 
 struct peer {
@@ -56,8 +56,8 @@ void peers_new_address(struct node *n); /* connections from the old one are clos
 struct peer *peer_find(const struct node *n, const char *name);
 struct peer *peer_get(struct node *n, const char *name, const char *address, uint16_t port); /* nullptr: no memory */
 /* Sends one frame (nullptr: -EMSGSIZE) now, or as soon as a connection is there. A connection that fails takes its
- * messages with it and is reported, later and from the loop, to the hook peer_lost. -errno with e
- * when it is hopeless at once. */
+ * messages with it and is reported, later and from the loop, to the hook peer_lost. -errno with e when it is hopeless
+ * at once. */
 [[nodiscard]] int peer_send(struct peer *p, const struct buf *frame, struct err *e);
 bool peer_connected(const struct peer *p);
 uint64_t peer_trip_ns(const struct peer *p); /* the network's shortest round trip lately; 0: not known */

@@ -436,13 +436,15 @@ uint64_t measure_size_now(const struct tracked *t)
 {
 	if (t->host[0])
 		return t->shepherd ? t->shepherd->rss : 0;
-	/* Not the last sample: a program may have grown since, and the target must know. */
+	/* The last sample will not do: a program may have grown since, and the target must know. */
 	return sample_status_bytes(t->pid, "VmRSS") + sample_status_bytes(t->pid, "VmSwap");
 }
 
 static uint32_t own_speed(const struct node *n)
 {
-	return n->settings.node_speed ? n->settings.node_speed : n->speed ? n->speed : POLICY_SPEED_STANDARD;
+	if (n->settings.node_speed)
+		return n->settings.node_speed;
+	return n->speed ? n->speed : POLICY_SPEED_STANDARD;
 }
 
 void measure_config(const struct node *n, struct policy_config *c)

@@ -43,7 +43,7 @@ void measure_ended(struct tracked *t);
 void measure_away(struct tracked *t, const struct away_totals *now); /* Its shepherd has sent figures. */
 void measure_ask_counts(struct tracked *t);
 void measure_counts_came(struct node *n, struct wire_list processes); /* LAUNCH_IO */
-uint64_t measure_size_now(const struct tracked *t); /* in bytes, wherever the process is */
+uint64_t measure_size_now(const struct tracked *t); /* Returns the bytes of the process, wherever it is. */
 uint64_t measure_size_away(const struct tracked *t);
 void measure_memory(struct node *n); /* reports this node's free memory at this moment */
 /* Describes this node to the planner: its name, processors, memory and parameters. */

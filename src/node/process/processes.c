@@ -25,15 +25,14 @@
 #include "shepherd_settings.h"
 #include "usage.h"
 
-#define ANCESTORS_MOST 32 /* that were all born since the last sample */
-#define SEEN_NS                                                                                               \
-	(10 * NSEC_PER_SEC) /* for which it is shown what confines a process, unless the balancer looks again \
-			     */
+#define ANCESTORS_MOST 32 /* So many generations may have been forked since the last sample. */
+/* A reason that confines a process is shown for so long, unless the balancer checks again. */
+#define SEEN_NS (10 * NSEC_PER_SEC)
 #define SAVE_EVERY_NS (5 * NSEC_PER_SEC)
 
 struct processes {
 	struct tracked *by_pid[1024];
-	uint64_t saved_ns; /* families.json */
+	uint64_t saved_ns; /* families.json was last written then. */
 };
 
 struct processes *processes_new(void)
@@ -61,7 +60,7 @@ void tracked_read_user(struct tracked *t)
 	uid_t uids[4];
 	gid_t gids[4];
 
-	if (proc_read_uids(t->pid, uids, gids) < 0) /* gone: the next sample says so */
+	if (proc_read_uids(t->pid, uids, gids) < 0) /* The next sample will find that the process has gone. */
 		return;
 	t->ruid = uids[0];
 	t->suid = uids[2];
@@ -88,19 +87,19 @@ static struct tracked *tracked_new(struct node *n, pid_t pid, uint64_t start_tim
 	return t;
 }
 
-/* Nobody finds it any more when its move and its turn end, so that nothing new can begin for it. */
+/* The record leaves the table before its move and its turn end, so that nothing new can start for it. */
 static void tracked_free(struct tracked *t)
 {
 	struct tracked **p;
 
 	for (p = bucket_of(t->node, t->pid); *p != t; p = &(*p)->next)
-		;
+		assert(*p);
 	*p = t->next;
 	t->node->hooks->process_removed(t);
 	policy_process_gone(t);
 	free(t->say);
 	free(t->call_counts.v);
-	if (t->shepherd) { /* it says HELPER_ENDED by itself */
+	if (t->shepherd) { /* The shepherd sends HELPER_ENDED by itself. */
 		t->shepherd->gone = t->pid;
 		t->shepherd->pid = 0;
 	}
@@ -232,14 +231,14 @@ static void join_family(struct tracked *t, const struct tracked *above)
 {
 	t->family = above->family;
 	t->automatic = (struct automatic){.is = above->automatic.is};
-	if (t->treat == TREAT_AUTO) /* else its user has been quicker */
+	if (t->treat == TREAT_AUTO) /* Otherwise the user has set it already. */
 		t->treat = above->treat;
 	t->patience = above->patience;
 	t->protection = above->protection;
 	t->node->families_dirty = true;
 }
 
-/* What `godwit auto` has taken passes its family on only to children that are born on a host. */
+/* A process that `godwit auto` has taken passes its family on only to children that are forked on a host. */
 static bool passes_family(const struct tracked *above, const struct tracked *child)
 {
 	return above->family && (!above->automatic.is || (child && child->host[0]));
@@ -327,8 +326,7 @@ struct tracked *family_child(struct tracked *above, pid_t pid)
 	return t;
 }
 
-/* Takes over the family of its parent, when that is in one, and how it wants to be treated. True when something
- * changed. */
+/* Lets the process take over its parent's family and treatment, if the parent has a family. Returns true if it did. */
 static bool inherit_family(struct node *n, struct sample_proc *p)
 {
 	struct tracked *above;
@@ -357,7 +355,7 @@ static bool inherit_family(struct node *n, struct sample_proc *p)
 	return true;
 }
 
-/* Its parent has ended, and init or a subreaper of another session has it now. */
+/* Returns true if the process's parent has ended, so that init or a subreaper of another session has it now. */
 static bool is_orphan(struct node *n, const struct sample_proc *p)
 {
 	const struct sample_proc *parent = sampler_find(n->sampler, p->ppid);
@@ -365,7 +363,7 @@ static bool is_orphan(struct node *n, const struct sample_proc *p)
 	return p->ppid == 1 || (parent && parent->session != p->session);
 }
 
-/* Its mark is of another node on this machine, in a container or a sandbox; or it cannot move anyway. */
+/* A process in a nested pid namespace has the mark of another node on this machine, or cannot move anyway. */
 static bool is_nested(pid_t pid)
 {
 	char ids[200];
@@ -438,8 +436,7 @@ void tracked_other_program(struct tracked *t)
 		t->not_before_ns = t->failures = t->confined = 0;
 }
 
-/* Another name is another program, unless the process has only given itself a name. What it does at home is not
- * forwarded. */
+/* A new name is taken for a new program, although a process may have renamed itself. Calls at home are not counted. */
 static void note_usage(struct node *n, struct tracked *t, const struct sample_proc *p)
 {
 	struct usage_totals now = {.cpu_us = p->cpu_us + t->away_cpu_us};
@@ -450,7 +447,7 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 		now.received = t->shepherd->bytes_out;
 	}
 	usage_add(&t->usage, &now, n->sampler->last_ns);
-	if (t->family && t->ruid == 0) /* it may become another user without another program */
+	if (t->family && t->ruid == 0) /* Root may become another user without executing a program. */
 		tracked_read_user(t);
 	if (strcmp(t->comm, p->comm) != 0)
 		tracked_other_program(t);
@@ -460,10 +457,10 @@ static void note_usage(struct node *n, struct tracked *t, const struct sample_pr
 static void refresh_process(struct node *n, struct tracked *t, void *arg)
 {
 	struct sample_proc *p = sampler_find(n->sampler, t->pid);
+	bool is_in_use = t->family || t->shepherd || t->move || t->moves || t->say || t->treat != TREAT_AUTO;
 
-	/* Somebody has asked about it, and no more. */
-	if (!t->family && !t->shepherd && !t->move && !t->moves && !t->say && t->treat == TREAT_AUTO &&
-	    clock_mono_ns() > t->arrived_ns + NSEC_PER_SEC) {
+	/* The record was only made to answer a question. */
+	if (!is_in_use && clock_mono_ns() > t->arrived_ns + NSEC_PER_SEC) {
 		tracked_free(t);
 		return;
 	}
@@ -476,7 +473,7 @@ static void refresh_process(struct node *n, struct tracked *t, void *arg)
 		(void)snprintf(t->comm, sizeof(t->comm), "%s", p->comm);
 		return;
 	}
-	/* Whether it has ended or was lost, its shepherd says a moment later. */
+	/* The shepherd will say in a moment whether the process has ended or was lost. */
 	if (t->host[0] && t->shepherd && t->shepherd->fate < HELPER_END_DONE)
 		return;
 	/* A process that was registered since the sample is not in it yet. */
@@ -491,7 +488,7 @@ void families_step(struct node *n)
 	bool changed;
 	size_t i;
 
-	for (i = 0; i < n->sampler->n_procs; i++) /* while a leader that has just ended is still known */
+	for (i = 0; i < n->sampler->n_procs; i++) /* A leader that has just ended is still known here. */
 		adopt_orphan(n, &n->sampler->procs[i]);
 	tracked_each(n, refresh_process, nullptr);
 	/* Pids mostly ascend from parent to child, so that one walk finds nearly all; after a wrap it takes another. */
@@ -513,7 +510,7 @@ void families_register(struct tracked *t, enum process_treat treat)
 	struct tracked *leader = tracked_find(t->node, getpgid(t->pid));
 	char comm[sizeof(t->comm)];
 
-	tracked_comm(t, comm); /* its record may be older than its execve of godwit */
+	tracked_comm(t, comm); /* The record may be older than the process's execve of godwit. */
 	memcpy(t->comm, comm, sizeof(comm));
 	if (leader && leader != t)
 		leader->shares_group = true;
@@ -547,7 +544,7 @@ static void families_path(const struct node *n, char *buf, size_t cap)
 	(void)snprintf(buf, cap, "%s/families.json", n->cfg.state_dir);
 }
 
-/* Start times count from the boot: another boot makes all of them worthless. */
+/* Start times count from the boot, so they are worthless after another boot. */
 static void boot_id(char *buf, size_t cap)
 {
 	if (file_read_small("/proc/sys/kernel/random/boot_id", buf, cap) < 0)
