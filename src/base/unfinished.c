@@ -23,12 +23,12 @@ static DIR *open_descriptors(pid_t pid)
 	return opendir(path);
 }
 
-/* Returns a copy of the process's next regular file, or -1 after the last. */
-static int next_file(DIR *descriptors, pid_t pid, struct stat *ret, char ret_path[static PATH_MAX])
+/* Returns a copy of the process's next regular file, or -1 after the last. It skips the descriptor `except`. */
+static int next_file(DIR *descriptors, pid_t pid, int except, struct stat *ret, char ret_path[static PATH_MAX])
 {
 	for (const struct dirent *e; descriptors && (e = readdir(descriptors));) {
-		_cleanup_close_ int copy = e->d_name[0] == '.' ? -1
-							       : proc_copy_fd(pid, (int)strtol(e->d_name, nullptr, 10));
+		int number = (int)strtol(e->d_name, nullptr, 10);
+		_cleanup_close_ int copy = e->d_name[0] == '.' || number == except ? -1 : proc_copy_fd(pid, number);
 		char link[40];
 		ssize_t n;
 
@@ -42,14 +42,16 @@ static int next_file(DIR *descriptors, pid_t pid, struct stat *ret, char ret_pat
 	return -1;
 }
 
-/* Returns a copy of the owner's descriptor for that file, or for its list if `file` is nullptr; or -1. */
-static int find_held(pid_t owner, const struct stat *file)
+/* Returns a copy of the owner's descriptor for that file, or for its list if `file` is nullptr; or -1.
+ * The caller's own copy of the file does not count, as the caller may be the owner. */
+static int find_held(pid_t owner, const struct stat *file, int own_copy)
 {
+	int except = owner == getpid() ? own_copy : -1;
 	_cleanup_closedir_ DIR *descriptors = open_descriptors(owner);
 	char path[PATH_MAX];
 	struct stat st;
 
-	for (int fd; (fd = next_file(descriptors, owner, &st, path)) >= 0; (void)close(fd))
+	for (int fd; (fd = next_file(descriptors, owner, except, &st, path)) >= 0; (void)close(fd))
 		if (file ? st.st_dev == file->st_dev && st.st_ino == file->st_ino
 			 : !strcmp(path, "/memfd:" LIST_NAME " (deleted)"))
 			return fd;
@@ -67,16 +69,16 @@ int unfinished_list_new(void)
  * killed. */
 void unfinished_note(pid_t owner, pid_t pid)
 {
-	_cleanup_close_ int list = find_held(owner, nullptr);
+	_cleanup_close_ int list = find_held(owner, nullptr, -1);
 	_cleanup_closedir_ DIR *descriptors = list < 0 ? nullptr : open_descriptors(pid);
 	struct unfinished_file file = {};
 	struct stat st;
 
-	for (int fd; (fd = next_file(descriptors, pid, &st, file.path)) >= 0; (void)close(fd)) {
+	for (int fd; (fd = next_file(descriptors, pid, -1, &st, file.path)) >= 0; (void)close(fd)) {
 		int flags = fcntl(fd, F_GETFL);
 		bool is_output = ((flags & O_ACCMODE) == O_WRONLY || (flags & O_RDWR && flags & O_APPEND)) &&
 				 st.st_nlink;
-		_cleanup_close_ int owners = is_output ? find_held(owner, &st) : -1;
+		_cleanup_close_ int owners = is_output ? find_held(owner, &st, fd) : -1;
 
 		file.is_appended = flags & O_APPEND;
 		if (is_output && owners < 0)

@@ -17,6 +17,7 @@
 #include "base/sock.h"
 #include "quotas.h"
 #include "shares.h"
+#include "watchers.h"
 
 #define CHILDREN_MAX 4096
 #define SWEEP_NS (100 * NSEC_PER_MSEC)
@@ -157,7 +158,11 @@ void children_reap(struct launcher *l)
 	int status;
 	pid_t pid;
 
-	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+	while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+		if (WIFSTOPPED(status)) {
+			watchers_continue(pid);
+			continue;
+		}
 		if (pid == l->files)
 			(void)!loop_add_timer(l->loop, clock_mono_ns() + FILES_AGAIN_NS, children_start_files, l);
 		if (pid == l->gate)

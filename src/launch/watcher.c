@@ -11,8 +11,8 @@
  * and from then on its opens wait, too. The first open remains unseen, and may have been an append. If it was, the next
  * try makes it again, and is ended then. The same holds if the writer has ended, so that its job is not known.
  *
- * fanotify opens each file for us. We have the user's ids, as NFS and FUSE may refuse root. Such an open may wait for a
- * lease or a server, which is why users do not share a watcher. FUSE and overlayfs may open a local file in turn, so
+ * fanotify opens most files for us. We have the user's ids, as NFS and FUSE may refuse root. Such an open may wait for
+ * a lease or a server, which is why users do not share a watcher. FUSE and overlayfs may open a local file in turn, so
  * the opens of local files have a group and a thread of their own.
  */
 #include <errno.h>
@@ -63,6 +63,7 @@ struct job {
 	int mounts_alarm, mounts; /* Both tell once that mounts have changed: one the loop, and one follow_mounts(). */
 	pid_t supervisor;
 	struct file_identity directory; /* We have seen all of the job's opens in it. */
+	struct watched_mount *watched;
 	struct written written;
 	struct err unseen; /* This says why we may have missed a file. */
 };
@@ -84,7 +85,8 @@ struct closer {
 static struct {
 	struct loop *loop;
 	struct loop_watch *launcher; /* nullptr: no further job can come. */
-	int closes, local_opens, other_opens; /* These are fanotify groups. */
+	struct close_groups closes;
+	int local_opens, other_opens; /* These are fanotify groups. */
 	int fd_limit;
 	uid_t user;
 	size_t files_marked;
@@ -308,7 +310,7 @@ static void note_written(struct job *only, const struct file_identity *id, const
 
 static void mark_file(int fd, int group)
 {
-	if (fanotify_mark(group, FAN_MARK_ADD, FAN_OPEN_PERM, fd, nullptr) < 0)
+	if (fanotify_mark(group, FAN_MARK_ADD, FAN_OPEN_PERM, AT_FDCWD, proc_path(getpid(), "fd/%d", fd)) < 0)
 		note_unseen_in_running_jobs(errno == ENOSPC ? "more files were written than fs.fanotify.max_user_marks"
 							    : "a written file cannot be watched");
 	if (++watcher.files_marked == FILES_TO_RETIRE)
@@ -343,12 +345,12 @@ static void note_close(const struct closer *c, int fd)
 
 /* Returns true if no event is left. One is read at a time, or the kernel would not tell that it has dropped one whose
  * file it cannot open. That is no loss if the file is gone, or is another user's on a server. */
-static bool read_closes(int most)
+static bool read_descriptors(int most)
 {
 	for (int i = 0; i < most; i++) {
 		struct fanotify_event_metadata m;
 
-		if (read(watcher.closes, &m, sizeof(m)) < 0) {
+		if (read(watcher.closes.by_descriptor, &m, sizeof(m)) < 0) {
 			if (errno == EAGAIN)
 				return true;
 			if (errno != ENOENT && errno != ESTALE && errno != EACCES)
@@ -364,6 +366,55 @@ static bool read_closes(int most)
 	return false;
 }
 
+static void note_close_by_handle(const struct closer *c, struct fanotify_event_info_fid *file)
+{
+	_cleanup_close_ int fd = -ENODEV;
+
+	if (c->is_bystander)
+		return;
+	for (const struct job *j = watcher.jobs; j && fd == -ENODEV; j = j->next)
+		fd = watched_mounts_open(j->watched, file);
+	/* Marks outlast their jobs, so a writer whose job is not known may have used a file system that none can reach.
+	 */
+	if (fd >= 0)
+		note_close(c, fd);
+	else if (fd != -ESTALE && (c->job || fd != -ENODEV))
+		note_unseen_in_running_jobs("a written file cannot be examined");
+}
+
+/* Returns true if no event is left. */
+static bool read_handles(int most)
+{
+	alignas(struct fanotify_event_metadata) char events[1024];
+
+	for (int i = 0; i < most;) {
+		ssize_t n = read(watcher.closes.by_handle, events, sizeof(events));
+
+		if (n <= 0)
+			return errno == EAGAIN;
+		/* Events are aligned to four bytes only. */
+		for (char *at = events; at < events + n; i++) {
+			struct fanotify_event_metadata m;
+
+			memcpy(&m, at, sizeof(m));
+			if (m.mask & FAN_Q_OVERFLOW)
+				note_unseen_in_running_jobs(TOO_BUSY);
+			else if (m.pid && m.event_len > sizeof(m))
+				note_close_by_handle(find_closer(m.pid), (void *)(at + sizeof(m)));
+			at += m.event_len;
+		}
+	}
+	return false;
+}
+
+/* Returns true if no event is left. */
+static bool read_closes(int most)
+{
+	bool has_all_handles = read_handles(most);
+
+	return read_descriptors(most) && has_all_handles;
+}
+
 static void on_closes(void *, int, uint32_t)
 {
 	(void)read_closes(CLOSES_PER_TURN);
@@ -376,7 +427,8 @@ static void follow_mounts(struct job *j)
 {
 	bool have_changed = poll(&(struct pollfd){j->mounts, POLLPRI}, 1, 0) != 0;
 	struct err e = {};
-	int r = have_changed || !j->written.try ? watched_mounts_update(watcher.closes, j->supervisor, &e) : 0;
+	int r = have_changed || !j->written.try ? watched_mounts_update(&j->watched, &watcher.closes, j->supervisor, &e)
+						: 0;
 
 	if (r != 0)
 		note_unseen_in_running_jobs(e.text);
@@ -415,6 +467,7 @@ static void job_free(struct job *j)
 	loop_remove(j->watch);
 	loop_remove(j->mounts_watch);
 	written_release(&j->written);
+	watched_mounts_release(&j->watched);
 	cleanup_closep(&j->mounts_alarm);
 	cleanup_closep(&j->mounts);
 	(void)close(j->socket);
@@ -506,10 +559,13 @@ static int create_groups(void)
 	constexpr unsigned waits = FAN_CLOEXEC | FAN_CLASS_CONTENT | FAN_REPORT_TID | FAN_UNLIMITED_QUEUE;
 	constexpr unsigned reads = O_RDONLY | O_LARGEFILE | O_CLOEXEC;
 
-	watcher.closes = fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK, reads);
+	watcher.closes.by_handle = fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK | FAN_REPORT_FID, reads);
+	watcher.closes.by_descriptor = fanotify_init(FAN_CLOEXEC | FAN_NONBLOCK, reads);
+	if (watcher.closes.by_handle < 0 || watcher.closes.by_descriptor < 0)
+		return -errno;
 	watcher.other_opens = fanotify_init(waits, reads);
 	watcher.local_opens = fanotify_init(waits, reads);
-	return watcher.closes < 0 || watcher.other_opens < 0 || watcher.local_opens < 0 ? -errno : 0;
+	return watcher.other_opens < 0 || watcher.local_opens < 0 ? -errno : 0;
 }
 
 static int set_up(int first_connection, struct err *e)
@@ -528,7 +584,8 @@ static int set_up(int first_connection, struct err *e)
 	if (r < 0)
 		return err_set(e, r, "fanotify is not available: %s", strerror(-r));
 	if (setrlimit(RLIMIT_NOFILE, &files) < 0 || loop_new(&watcher.loop) < 0 ||
-	    !loop_add_fd(watcher.loop, watcher.closes, EPOLLIN, on_closes, nullptr) ||
+	    !loop_add_fd(watcher.loop, watcher.closes.by_handle, EPOLLIN, on_closes, nullptr) ||
+	    !loop_add_fd(watcher.loop, watcher.closes.by_descriptor, EPOLLIN, on_closes, nullptr) ||
 	    !(watcher.launcher = loop_add_fd(watcher.loop, STDIN_FILENO, EPOLLIN, on_launcher, nullptr)))
 		return err_set(e, -EINVAL, "the loop cannot be set up");
 	r = pthread_create(&thread, nullptr, answer_opens, &watcher.local_opens)

@@ -3,10 +3,13 @@
 #include "watchers.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/sock.h"
 #include "base/unfinished.h"
@@ -60,6 +63,14 @@ static void on_connection(void *, int listener, uint32_t)
 
 	if (w && (w->socket < 0 || sock_send_fd(w->socket, "", 1, connection) == -EPIPE))
 		start_watcher(w, user, group, connection);
+}
+
+void watchers_continue(pid_t child)
+{
+	struct proc_stat st;
+
+	if (proc_read_stat(child, &st) == 0 && !strcmp(st.comm, "godwit-watcher"))
+		(void)kill(child, SIGCONT);
 }
 
 void watchers_listen(struct launcher *l)

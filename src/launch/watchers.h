@@ -9,5 +9,7 @@
 #include "launcher.h"
 
 void watchers_listen(struct launcher *l); /* Logs a failure. */
+/* Continues a stopped child if it is a watcher. Its user may stop it, which would hold up others' opens. */
+void watchers_continue(pid_t child);
 
 #endif

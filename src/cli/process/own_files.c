@@ -95,8 +95,8 @@ static bool hear_watcher(void)
 		if (n <= 0)
 			lose_watcher(NO_WATCHER);
 		else if (file.is_refused)
-			(void)err_set(&objection, -EEXIST, "it was about to add to %.200s again; " REPEAT_ADVICE,
-				      file.path);
+			(void)err_set(&objection, -EEXIST,
+				      "it was about to write to %.200s without emptying it; " REPEAT_ADVICE, file.path);
 		else if (file.is_last && *file.path)
 			object_as_unseen(file.path);
 		else if (!file.is_last && !objection.code)

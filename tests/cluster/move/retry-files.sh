@@ -92,6 +92,7 @@ with headed 'job "echo head >got; echo one >>got" "echo one >>got; echo two >>go
 with locked 'job "flock 5 5>>in; echo x >>gone; rm gone; mkfifo fifo; cat fifo >/dev/null & echo x >>fifo" "echo two >got"'
 with neighbour '{ until [ -e own ]; do :; done; (/bin/echo other &) >>in; until grep -q other in; do :; done; : >written; } & job : "echo two >>in"'
 with user 'chown -R 65534 .; exec setpriv --reuid=65534 --regid=65534 --clear-groups job "echo 4 >>in" "echo 4 >>in"'
+with made "printf 'got:\\n\\texec >got; echo one; sleep 1000\\n' >Makefile; "'job "make -s & until [ -s got ]; do :; done" "make -s"'
 with skipped 'job "exec >got; echo one" "test -e got"'
 with rewritten 'job "exec >got; echo one" "echo two >got"'
 with visitor 'job "echo one" "echo two" >got'
@@ -178,10 +179,11 @@ left closing 0 in "1 2 3 4 4"
 left below 137 sub/log "one"
 left recreated 0 got "one two three"
 left headed 137 got "head one"
-told headed "it was about to add to $work/headed/got again"
+told headed "it was about to write to $work/headed/got without emptying it"
 left locked 0 got "two"
 left neighbour 0 in "1 2 3 other two"
 left user 137 in "1 2 3 4"
+left made 74 got "one"
 left skipped 74 got "one"
 told skipped "no later try has touched it"
 left rewritten 0 got "two"
@@ -224,8 +226,12 @@ on n1 mount -t tmpfs none "$work/flood"
 with flooded "$(as 65530 : :)"
 send_to n3
 on n1 kill -STOP "$(watcher_of 65530)"
+is "a stopped watcher holds up nobody" "1 2 3" "$(on n1 timeout -s KILL 30 cat "$work/flooded/in" | xargs)"
+launcher=$(on n1 pgrep -x godwit-launcher)
+on n1 kill -STOP "$launcher" "$(watcher_of 65530)"
 on n1 perl -e 'open F, ">$ARGV[0]/$_" for 0 .. $ARGV[1] + 1' "$work/flood" "$(cat /proc/sys/fs/fanotify/max_queued_events)"
-on n1 kill -CONT "$(watcher_of 65530)"
+says "unread reports keep no disk in use" 0 "" on n1 umount "$work/flood"
+on n1 kill -CONT "$launcher"
 with abandoned "$(as 65531 : :)"
 with mounted "$(as 65532 'mkdir -m 700 private private/new' :)"
 with unconcerned "$(as 65533 : 'echo two >got')"
