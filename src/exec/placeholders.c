@@ -20,6 +20,7 @@
 
 /* A new pid appears in /proc only when its fork() is complete, so the search is repeated for this time. */
 constexpr uint64_t SEARCH_NS = 100 * NSEC_PER_MSEC;
+constexpr uint64_t RETRY_NS = 2 * NSEC_PER_SEC;
 
 static int add_event(const struct placeholders *p, int fd, pid_t pid)
 {
@@ -68,12 +69,14 @@ static int next_signal(const struct placeholder *one)
 	return ioctl(one->handle, FILES_PLACEHOLDER_IOCTL, &one->pid);
 }
 
-static void pass_on_signals(const struct placeholder *one)
+static void pass_on_signals(struct placeholder *one)
 {
 	int signo = 0;
 
-	while (signo != SIGKILL && (signo = next_signal(one)) > 0)
+	while (one->handle >= 0 && signo != SIGKILL && (signo = next_signal(one)) > 0)
 		(void)pidfd_send_signal(one->process, signo, nullptr, 0);
+	if (signo < 0)
+		(void)close(take_fd(&one->handle));
 }
 
 static void add(struct placeholders *p, pid_t pid)
@@ -85,9 +88,8 @@ static void add(struct placeholders *p, pid_t pid)
 		return;
 	assert(p->count < PLACEHOLDERS_MAX);
 	one = &p->list[p->count++];
-	*one = (struct placeholder){pid, take_fd(&process), files_open_root(p->far)};
-	if (next_signal(one) < 0)
-		(void)close(take_fd(&one->handle));
+	*one = (struct placeholder){pid, take_fd(&process), files_open_root(p->far), clock_mono_ns()};
+	pass_on_signals(one);
 }
 
 static void drop(struct placeholders *p, struct placeholder *one)
@@ -96,6 +98,14 @@ static void drop(struct placeholders *p, struct placeholder *one)
 	(void)close(one->process);
 	cleanup_closep(&one->handle);
 	*one = p->list[--p->count];
+}
+
+/* The next search asks for these placeholders again. */
+static void drop_missing(struct placeholders *p, uint64_t now)
+{
+	for (size_t i = p->count; i-- > 0;)
+		if (p->list[i].handle < 0 && now > p->list[i].asked_ns + RETRY_NS)
+			drop(p, &p->list[i]);
 }
 
 /* Without this test, a zombie's placeholder would come and go with every search. */
@@ -134,6 +144,7 @@ void placeholders_update(struct placeholders *p, pid_t last_pid)
 			for (size_t i = 0; i < p->count; i++)
 				pass_on_signals(&p->list[i]);
 	}
+	drop_missing(p, now);
 	if (last_pid != p->last_pid || p->count < count_before)
 		p->changed_ns = now;
 	p->last_pid = last_pid;

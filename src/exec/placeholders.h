@@ -31,7 +31,8 @@ struct placeholders {
 	struct placeholder {
 		pid_t pid;
 		int process; /* a pidfd */
-		int handle; /* -1 if the caller's node has refused, as for a pid that it uses */
+		int handle; /* -1 if the caller's node has refused, as for a pid that it uses, or has lost the link */
+		uint64_t asked_ns;
 	} list[PLACEHOLDERS_MAX];
 };
 

@@ -433,7 +433,7 @@ void data_wanted(void *arg, void *file, bool asked)
 	struct file *f = file;
 
 	if (f->placeholder_owner) {
-		if (asked)
+		if (asked || f->remote->state == REMOTE_LOST)
 			(void)kill(f->placeholder_owner, FILES_PLACEHOLDER_SIGNAL);
 		return;
 	}

@@ -71,7 +71,8 @@ struct files_kill {
 #define FILES_KILL_IOCTL _IOW(0xd7, 0x73, struct files_kill)
 
 /* This one asks for FILES_PLACEHOLDER, and returns the value: exec/placeholders.h. Its caller gets the following signal
- * for each FILES_WANTED. Any other process that might have taken over the pid ignores that by default. */
+ * for each FILES_WANTED, and when the link is lost. Any other process that might have taken over the pid ignores that
+ * by default. */
 #define FILES_PLACEHOLDER_IOCTL _IOW(0xd7, 0x74, int32_t)
 constexpr int FILES_PLACEHOLDER_SIGNAL = SIGURG;
 

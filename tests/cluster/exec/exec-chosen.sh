@@ -125,7 +125,7 @@ END
 echo 'true & wait; echo $!; [ $# = 0 ] || exec $tells 15 $! "$@"' >ends-child
 as_pid() { on n1 "$python" as-pid "$@" </dev/null 2>&1; }
 child=$(as_pid 9000 godwit exec --from n2 sh ends-child)
-for twin in "$child" $((child + 9)); do
+for twin in $((child + 9)) "$child"; do
 	start "twin$twin" n1 "$python" as-pid "$twin" sleep 1781
 	wait_for "the caller's node uses a pid of the command's descendants" 30 on n1 grep -qx sleep "/proc/$twin/comm"
 done
@@ -158,6 +158,9 @@ alike "signals for that pid reach the program" '$x timeout 50 $holds & $finds
 alike "so does SIGKILL" '$x sh -c "$holds 2>/dev/null & wait \$! 2>/dev/null; echo \$?" & $finds; kill -KILL $(cat pid); wait'
 alike "a detached program can be found and ended" '$x sh -c "setsid $holds >/dev/null 2>&1 &"; $finds; kill $(cat pid)
 	while kill -0 $(cat pid) 2>/dev/null; do sleep 0.05; done; echo ended'
+is "a placeholder comes back after its executor was killed" 143 "$(in_dir '$x timeout 50 $holds & $finds
+	old=$(ps -o ppid= -p $(cat pid)); kill -KILL $old
+	until new=$(ps -o ppid= -p $(cat pid)) && [ $new != $old ] && [ $new != 1 ]; do sleep 0.05; done; kill $(cat pid); wait $! 2>/dev/null; echo $?')"
 wait_for "no placeholder is left" 30 on n1 sh -c '! pgrep -x godwit-remote'
 
 says "a script with a pid file stays" 125 "looks for processes" g godwit exec --from n2 sh -c 'kill -0 "$(cat lock)"'
