@@ -8,6 +8,9 @@ job that fails, or whose result differs from that of the plain run.
 The gain by CPU time compares the processors that the job itself has kept busy. A machine's changing speed does not affect
 it, but it flatters a job that spins or runs more slowly on its host. It is left out if nobody waits for the job's workers.
 
+The nodes get their processors before any other work of the machine. If the quotas of all nodes of a round fit into half
+of the machine, its runs start together, so that all meet the same speed. Otherwise they take turns.
+
 A job is a file of bench/jobs that bash reads, with SCALE in per cent of its usual work:
 
   # Needs: ...   its Debian packages; without them it is left out
@@ -24,7 +27,6 @@ import json
 import os
 import pty
 import pwd
-import resource
 import select
 import shutil
 import statistics
@@ -72,18 +74,9 @@ def kind_of(path: Path) -> str:
     return kind
 
 
-def busy_seconds(cpus: set[int]) -> float:
-    """A clock that runs while these processors work, for whomever. The kernel measures idle time more exactly than the rest."""
-    names = {f'cpu{cpu}' for cpu in cpus}
-    rows = [line.split() for line in Path('/proc/stat').read_text().splitlines()]
-    idle_ticks = sum(int(row[4]) + int(row[5]) for row in rows if row[0] in names)
-    return len(cpus) * time.monotonic() - idle_ticks / os.sysconf('SC_CLK_TCK')
-
-
-def children_seconds() -> float:
-    """The CPU time of our descendants that have ended. It lacks what they have used on a host."""
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+def used_seconds(group: Path) -> float:
+    """The CPU time of all that has run in a control group of version 2."""
+    return int(dict(line.split() for line in (group / 'cpu.stat').read_text().splitlines())['usage_usec']) / 1e6
 
 
 def host_seconds(box: measure.Sandbox) -> float:
@@ -102,20 +95,6 @@ def keep_logs(box: measure.Sandbox, directory: Path) -> None:
 def is_installed(package: str) -> bool:
     asked = subprocess.run(['dpkg-query', '-Wf', '${db:Status-Status}', package], capture_output=True, text=True, check=False)
     return asked.stdout.startswith('installed')
-
-
-def drain(terminal: int, job: 'subprocess.Popen[str]') -> str:
-    """What the job prints on its terminal, until it ends."""
-    said, end = b'', time.monotonic() + SECONDS_MOST
-    ended = os.pidfd_open(job.pid)
-    try:
-        while (ready := select.select([terminal, ended], [], [], max(end - time.monotonic(), 0))[0]) and terminal in ready:
-            said = (said + os.read(terminal, 65536))[-2000:]
-    finally:
-        os.close(ended)
-    if not ready:
-        raise measure.Failed(f'no end after {SECONDS_MOST} s')
-    return said.decode(errors='replace')
 
 
 class Job:
@@ -148,41 +127,82 @@ class Job:
         self.call('prepare', self.home)
         ready.touch()
 
-    def run(self, way: Way, logs: Path | None) -> Run:
-        directory, plain = self.home / 'run', way.network == PLAIN
-        self.make_empty(directory)
-        self.call('before', directory)
-        line = f'{READ}exec {"" if plain else "godwit run"} "${{job[@]}}" >stdout'
-        box = measure.Sandbox(1 if plain else 2, self.cpus, None if way.network in (PLAIN, LOOPBACK) else way.network)
-        box.env['PATH'] = f'{way.build}/src:{os.environ["PATH"]}'
-        with box, contextlib.ExitStack() as stack:
-            if logs and not plain:
-                stack.callback(keep_logs, box, logs)
-            outer, inner = pty.openpty()
-            stack.callback(os.close, outer)
-            stack.callback(os.close, inner)
-            os.fchown(inner, self.user.pw_uid, -1)
-            host_cpus = os.sched_getaffinity(box.nodes()[-1]['pid'])
-            if not plain:
-                box.rest()
-            began, busy_before, cpu_before = time.monotonic(), busy_seconds(host_cpus), children_seconds()
-            job = box.start('n1', *self.env, f'PATH={way.build}/src:/usr/bin:/bin', 'setsid', '-w', '-c', 'bash', '-c', line, str(self.script),
-                            user=self.user.pw_name, cwd=directory, stdin=inner, stdout=inner, stderr=inner)
-            said = drain(outer, job)
-            seconds, busy = time.monotonic() - began, busy_seconds(host_cpus) - busy_before
-            if job.wait():
-                raise measure.Failed(f'exit status {job.returncode} ({way}): {said}')
-            cpu = children_seconds() - cpu_before
-            cpu += 0 if plain else host_seconds(box)
-        idle = min(max(1 - busy / (seconds * self.cpus), 0), 1)
-        return Run(seconds, hashlib.sha256(self.call('result', directory)).hexdigest(), 100 * idle, cpu / seconds)
+
+class Trial:
+    """One run of a job in a sandbox of its own, which lasts as long as `stack`."""
+
+    def __init__(self, job: Job, way: Way, directory: Path, logs: Path | None, stack: contextlib.ExitStack) -> None:
+        self.job, self.way, self.directory, self.is_plain = job, way, directory, way.network == PLAIN
+        job.make_empty(directory)
+        job.call('before', directory)
+        self.box = measure.Sandbox(1 if self.is_plain else 2, job.cpus, None if way.network in (PLAIN, LOOPBACK) else way.network)
+        self.box.env['PATH'] = f'{way.build}/src:{os.environ["PATH"]}'
+        stack.enter_context(self.box)
+        if logs and not self.is_plain:
+            stack.callback(keep_logs, self.box, logs)
+        self.terminal, self.inner = pty.openpty()
+        stack.callback(os.close, self.terminal)
+        stack.callback(os.close, self.inner)
+        os.fchown(self.inner, job.user.pw_uid, -1)
+        if not (host := self.box.cgroup(-1)):
+            raise measure.Failed('the CPU time of a node cannot be measured; mount control groups of version 2')
+        self.host, self.said = host, b''
+        self.box.prefer()
+        if not self.is_plain:
+            self.box.rest()
+
+    def start(self) -> None:
+        line = f'{READ}exec {"" if self.is_plain else "godwit run"} "${{job[@]}}" >stdout'
+        self.began, self.host_before = time.monotonic(), used_seconds(self.host)
+        self.process = self.box.start('n1', *self.job.env, f'PATH={self.way.build}/src:/usr/bin:/bin', 'setsid', '-w', '-c', 'bash', '-c', line,
+                                      str(self.job.script), user=self.job.user.pw_name, cwd=self.directory, stdin=self.inner, stdout=self.inner,
+                                      stderr=self.inner)
+
+    def read_terminal(self) -> None:
+        self.said = (self.said + os.read(self.terminal, 65536))[-2000:]
+
+    def note_end(self) -> None:
+        self.seconds, self.host_busy = time.monotonic() - self.began, used_seconds(self.host) - self.host_before
+        _, status, usage = os.wait4(self.process.pid, 0)
+        self.process.returncode = os.waitstatus_to_exitcode(status)
+        self.home_cpu = usage.ru_utime + usage.ru_stime  # It lacks what the job has used on its host.
+
+    def outcome(self) -> Run:
+        if self.process.returncode:
+            raise measure.Failed(f'exit status {self.process.returncode} ({self.way}): {self.said.decode(errors="replace")}')
+        cpu = self.home_cpu + (0 if self.is_plain else host_seconds(self.box))
+        idle = min(max(1 - self.host_busy / (self.seconds * self.job.cpus), 0), 1)
+        return Run(self.seconds, hashlib.sha256(self.job.call('result', self.directory)).hexdigest(), 100 * idle, cpu / self.seconds)
 
 
-def run_in_turn(job: Job, ways: list[Way], rounds: int, logs: str) -> dict[Way, list[Run]]:
+def run_at_once(trials: list[Trial], stack: contextlib.ExitStack) -> None:
+    """Starts the jobs, and reads their terminals until all have ended."""
+    end, running = time.monotonic() + SECONDS_MOST, {}
+    for trial in trials:
+        trial.start()
+        running[ended := os.pidfd_open(trial.process.pid)] = trial
+        stack.callback(os.close, ended)
+    while running:
+        ready = select.select([*running, *(trial.terminal for trial in running.values())], [], [], max(end - time.monotonic(), 0))[0]
+        if not ready:
+            raise measure.Failed(f'no end after {SECONDS_MOST} s')
+        for ended, trial in list(running.items()):
+            if trial.terminal in ready:
+                trial.read_terminal()
+            elif ended in ready:
+                running.pop(ended).note_end()
+
+
+def run_rounds(job: Job, ways: list[Way], rounds: int, together: bool, logs: str) -> dict[Way, list[Run]]:
     runs: dict[Way, list[Run]] = {way: [] for way in ways}
     job.prepare()
-    for i, way in measure.turns(rounds, ways):
-        runs[way].append(job.run(way, Path(logs, job.path.stem, f'{way}, {i + 1}'.replace(', ', '-')) if logs else None))
+    for i, group in measure.turns(rounds, [ways] if together else [[way] for way in ways]):
+        with contextlib.ExitStack() as stack:
+            trials = [Trial(job, way, job.home / f'run{k}', Path(logs, job.path.stem, f'{way}, {i + 1}'.replace(', ', '-')) if logs else None, stack)
+                      for k, way in enumerate(group)]
+            run_at_once(trials, stack)
+            for trial in trials:
+                runs[trial.way].append(trial.outcome())
     if len({run.result for each in runs.values() for run in each}) > 1:
         raise measure.Failed('its results differ')
     return runs
@@ -218,6 +238,7 @@ def bench() -> None:
                           logs=('', "a directory for each run's godwit log and the logs of its daemons"))
     results, ways = measure.Results(a.out), chosen_ways(a.networks.split(), a.before)
     medians: dict[tuple[str, Way], list[float]] = {(kind, way): [] for kind in KINDS for way in ways}
+    together = a.cpus < 1 and (1 + 2 * len(ways)) * a.cpus <= len(os.sched_getaffinity(0)) / 2
     failed = []
     with tempfile.TemporaryDirectory() as work:
         os.chmod(work, 0o755)
@@ -227,7 +248,8 @@ def bench() -> None:
                 results.note(f'{name} is left out: apt install {" ".join(missing)}')
                 continue
             try:
-                runs = run_in_turn(Job(path, Path(a.inputs or work).resolve(), a.user, a.scale, a.cpus), [Way(PLAIN), *ways], a.rounds, a.logs)
+                job = Job(path, Path(a.inputs or work).resolve(), a.user, a.scale, a.cpus)
+                runs = run_rounds(job, [Way(PLAIN), *ways], a.rounds, together, a.logs)
             except measure.Failed as e:
                 results.note(f'{name}: {e}')
                 failed.append(name)

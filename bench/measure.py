@@ -12,6 +12,7 @@ import statistics
 import subprocess
 import sys
 import time
+from pathlib import Path
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -145,6 +146,14 @@ def state_of(pid):
         return ''
 
 
+def cgroup_mount(controller: str) -> Path | None:
+    for line in Path('/proc/self/mounts').read_text().splitlines():
+        _, directory, kind, options, *_ = line.split()
+        if (kind == 'cgroup' and controller in options.split(',')) or (kind == 'cgroup2' and not controller):
+            return Path(directory)
+    return None
+
+
 class Sandbox:
     """`godwit sandbox` under a name of its own; use with `with`. Several may be up at the same time."""
     made = 0
@@ -175,6 +184,20 @@ class Sandbox:
 
     def nodes(self):
         return json.loads(self.call('godwit', 'sandbox', 'status', '--json'))['nodes']
+
+    def cgroup(self, node: int, controller: str = '') -> Path | None:
+        """A node's control group of version 1 for the controller, or of version 2 for none. None if there is no such hierarchy."""
+        for line in Path(f'/proc/{self.nodes()[node]["pid"]}/cgroup').read_text().splitlines():
+            _, controllers, path = line.split(':', 2)
+            if controller in controllers.split(',') and (mount := cgroup_mount(controller)):
+                return mount.joinpath(*Path(path).parts[1:3])
+        return None
+
+    def prefer(self) -> None:
+        """Lets the nodes have their processors or quotas before any other work of this machine."""
+        for controller, name, most in (('cpu', 'cpu.shares', 262144), ('', 'cpu.weight', 10000)):
+            if (group := self.cgroup(0, controller)) and (group.parent / name).exists():
+                (group.parent / name).write_text(str(most))
 
     def on(self, node, *command, user=None):
         return ['godwit', 'sandbox', 'on', *(['-u', user] if user else []), node, *command]
