@@ -262,6 +262,7 @@ static bool is_urgent(const struct policy *p, const struct proc *pr, const struc
 
 	if (!pr->swamped && stay_us < JUDGED_US)
 		stay_us = JUDGED_US;
+	stay_us = clock_time(stay_us, MIN(p->self.cpus_milli, home->cpus_milli));
 	return pr->last.flags & POLICY_PROC_CHOSEN &&
 	       p->now >= pr->last.arrived_ns + (stay_us < most_us ? stay_us : most_us) * 1000;
 }

@@ -334,7 +334,10 @@ void admit_sampled(struct policy *p, uint64_t from_ns);
 uint64_t call_price_us(const struct policy *p, const struct hot *host);
 uint64_t carry_price_us(const struct policy *p, uint64_t bytes); /* CPU time of both nodes */
 uint64_t move_price_us(const struct policy *p); /* of a process without memory; never 0 */
+uint64_t move_time_ns(const struct policy *p); /* that price by this node's clock */
 uint64_t setup_us(const struct policy *p); /* CPU time after which a program has set itself up */
+/* Prices are times of a whole processor. Returns what the clock shows for such a time on a node that has less. */
+uint64_t clock_time(uint64_t processor_time, uint32_t cpus_milli);
 int price_note_move(struct policy *p, const char *to, uint64_t us, uint64_t bytes);
 /* Extra time per CPU time of a process that is away from home, milli. */
 uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct hot *host);

@@ -108,7 +108,7 @@ static uint64_t slow_now(const struct policy *p, const struct here *here, const 
 	uint64_t demand = pr->last.demand_milli;
 	uint64_t slow = here->raw >= demand ? here->slow : policy_slowdown(demand, p->self.cpus_milli, p->self.speed);
 
-	return slow + (pr->home_hash ? calls_slow(p, pr, nullptr) : 0);
+	return slow + (pr->home_hash ? clock_time(calls_slow(p, pr, nullptr), p->self.cpus_milli) : 0);
 }
 
 static uint64_t age_counted(const struct policy *p, const struct proc *pr)
@@ -180,7 +180,7 @@ static void judge_gain(const struct policy *p, const struct here *here, const st
 static void judge_cost(const struct policy *p, const struct here *here, const struct proc *pr, const struct hot *h,
 		       bool to_home, struct verdict *ret)
 {
-	uint64_t demand = pr->last.demand_milli, away = calls_slow(p, pr, h);
+	uint64_t demand = pr->last.demand_milli, away = clock_time(calls_slow(p, pr, h), p->self.cpus_milli);
 
 	ret->slow_here = policy_slowdown(here->raw > demand ? here->raw : demand, p->self.cpus_milli, p->self.speed) +
 			 (pr->home_hash ? away : 0);

@@ -178,7 +178,7 @@ static bool is_ready(const struct policy *p, const struct task *t, const struct 
 {
 	uint64_t crowded_us = p->plan.crowded_ns ? (p->now - p->plan.crowded_ns) / 1000 : 0;
 	uint64_t cost_us = move_cost_us(p, t->last.rss, host);
-	bool is_current = p->now <= t->seen_ns + move_price_us(p) * 1000;
+	bool is_current = p->now <= t->seen_ns + move_time_ns(p);
 	bool is_counted_soon = task_age_us(t) < move_price_us(p) / 2;
 
 	if (!computes(t) || !is_current || !(t->is_counted || is_counted_soon) || stays_check(p, t) != POLICY_WHY_NONE)
@@ -187,7 +187,8 @@ static bool is_ready(const struct policy *p, const struct task *t, const struct 
 	if (task_remaining_us(p, t) == task_age_us(t) && task_age_us(t) < move_price_us(p) &&
 	    t->last.rss < SMALL_BYTES / 2)
 		return false;
-	return (task_age_us(t) < 4 * cost_us && !t->stay.since_ns) || crowded_us >= cost_us;
+	return (task_age_us(t) < 4 * cost_us && !t->stay.since_ns) ||
+	       crowded_us >= clock_time(cost_us, p->self.cpus_milli);
 }
 
 /* Returns nullptr also if the best task is so new that its calls have yet to be counted. */
@@ -269,7 +270,7 @@ static bool may_leave_soon(const struct policy *p, const struct task *t)
  * start others, which is likely just after one of its job has left or ended. */
 static uint64_t pause_for_speed(const struct policy *p, const struct task *t, const struct job *j)
 {
-	uint64_t price_ns = move_price_us(p) * 1000, calm_ns = p->now - j->launched_ns;
+	uint64_t price_ns = move_time_ns(p), calm_ns = p->now - j->launched_ns;
 	bool is_active = j->is_runnable || calm_ns < setup_us(p) * 1000;
 	bool may_start_others = t->last.flags & POLICY_TASK_PARENT || p->now - t->program_ns < setup_us(p) * 1000;
 

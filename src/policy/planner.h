@@ -44,7 +44,6 @@ struct stay {
 	int64_t best_gain_us; /* the same if home had had other work all the time */
 	int64_t last_gain_us; /* in the last period */
 	uint32_t loss_milli; /* in that period, for each unit of CPU time */
-	bool has_slow_trips; /* The calls of that period have cost many times their price. */
 	unsigned bad_periods; /* in a row */
 	uint64_t stream_bytes; /* carried in a second of CPU time: the lower of the last two periods */
 	uint64_t last_stream_bytes;
@@ -140,7 +139,6 @@ struct job {
 	uint32_t earlier, later, next_of_user;
 	int64_t upstream, downstream; /* the jobs at the other ends of its pipes, or 0 */
 	bool is_stopped, is_paused, is_awaited, is_blocked;
-	bool has_slow_trips; /* on the last stay that has failed */
 	bool lends_memory; /* to a job that it has started, or to a later stage of its pipeline */
 	uint64_t lent_at_bytes; /* its size when another job borrowed its unused memory; 0: it has lent none */
 	enum policy_why why;

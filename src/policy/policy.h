@@ -441,6 +441,9 @@ uint64_t policy_trips(const struct policy_params *par, const struct policy_io *i
 /* For policy_process.calls, what a guest's calls per second count for when one took so long. Over a slow link, or to a
  * home that is slow to answer, one takes the time of many, and there are few of them. */
 uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, uint32_t took_us);
+/* Returns how many times longer a trip of a guest from that home takes by the clock, because it waits for processors
+ * here or there. The factor is at least 1. */
+uint32_t policy_wait_factor(const struct policy *p, const char *home);
 uint64_t policy_call_us(const struct policy *p, const char *node); /* what a forwarded call costs a process there */
 /* The freshest entries, own first, at most max, for an answer to gossip or a joining node. Returns how many;
  * pointers as in policy_actions. */

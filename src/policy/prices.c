@@ -37,11 +37,25 @@ uint32_t policy_calls_counted(const struct policy_params *par, uint32_t calls, u
 	return n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
 }
 
-/* A home with a quota below one processor serves its guests only for that part of the time. What a host measures of a
- * guest includes this already. */
-static uint64_t under_quota(const struct policy *p, const struct proc *pr, uint64_t slow)
+uint64_t clock_time(uint64_t processor_time, uint32_t cpus_milli)
 {
-	return pr->home_hash ? slow : slow * 1000 / MIN(p->self.cpus_milli, 1000);
+	return processor_time * 1000 / MIN(MAX(cpus_milli, 1), 1000);
+}
+
+/* A helper that wakes up overtakes one process, but no quota. */
+static uint64_t wait_factor(const struct policy_node *n)
+{
+	uint64_t per_cpu = policy_programs(n->export_milli, n->cpus_milli, n->speed) / MAX(n->cpus_milli, 1000);
+
+	return clock_time(MAX(per_cpu, 2) - 1, n->cpus_milli);
+}
+
+uint32_t policy_wait_factor(const struct policy *p, const char *home)
+{
+	uint32_t slot = node_find(p, home);
+	uint64_t at_home = slot == NONE ? 1 : wait_factor(&p->node[slot]);
+
+	return (uint32_t)MIN(MAX(wait_factor(&p->self), at_home), UINT32_MAX);
 }
 
 /* A guest's calls have been timed on its link to home, and counted by that. */
@@ -52,7 +66,7 @@ uint64_t calls_slow(const struct policy *p, const struct proc *pr, const struct 
 
 	if (!pr->last.calls || pr->last.flags & POLICY_PROC_CPU)
 		return 0;
-	v = under_quota(p, pr, pr->last.calls * call_price_us(p, pr->home_hash ? nullptr : host) / cpu);
+	v = pr->last.calls * call_price_us(p, pr->home_hash ? nullptr : host) / cpu;
 	return v < SLOW_MAX ? v : SLOW_MAX;
 }
 
@@ -66,10 +80,10 @@ uint64_t travel_us(const struct policy *p, const struct hot *h, uint64_t bytes)
 /* Bytes travel while it computes, so the slower of the two decides. */
 uint64_t slow_away(const struct policy *p, const struct proc *pr, const struct hot *host, uint64_t demand_milli)
 {
-	uint64_t computes = slow_there(host, demand_milli) + calls_slow(p, pr, host);
+	uint64_t computes = slow_there(host, demand_milli) + clock_time(calls_slow(p, pr, host), p->self.cpus_milli);
 	uint64_t flows = pr->last.flags & POLICY_PROC_CPU ? 0 : travel_us(p, host, (uint64_t)pr->flow_kib << 10) / 1000;
 
-	return MAX(computes, MIN(under_quota(p, pr, flows), SLOW_MAX));
+	return MAX(computes, MIN(clock_time(flows, p->self.cpus_milli), SLOW_MAX));
 }
 
 uint64_t carry_price_us(const struct policy *p, uint64_t bytes)
@@ -85,6 +99,11 @@ static uint64_t fixed_us(const struct policy *p)
 uint64_t move_price_us(const struct policy *p)
 {
 	return MAX(fixed_us(p), 1000);
+}
+
+uint64_t move_time_ns(const struct policy *p)
+{
+	return clock_time(move_price_us(p) * 1000, p->self.cpus_milli);
 }
 
 uint64_t setup_us(const struct policy *p)

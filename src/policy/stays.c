@@ -17,8 +17,7 @@ constexpr unsigned RETRY_MOVES =
     4; /* After a failure, an experiment that costs only so many small moves needs no budget. */
 constexpr unsigned HOLD_FACTOR = 100; /* A task never waits longer than so many times its loss for another try. */
 constexpr unsigned BAD_PERIODS = 2; /* in a row, after which a stay is undone */
-constexpr unsigned SLOW_TRIP_FACTOR = 10; /* Calls that cost so many times their price show a fault of home or link. */
-constexpr uint64_t PERIOD_NS = 900 * MS; /* A host reports about once a second. */
+constexpr uint64_t PERIOD_NS = 900 * MS; /* of a whole processor; a host reports about once a second */
 
 static struct totals totals_of(const struct policy *p, const struct task *t)
 {
@@ -29,6 +28,18 @@ static struct totals totals_of(const struct policy *p, const struct task *t)
 static const struct hot *host_of(const struct policy *p, const struct task *t)
 {
 	return t->host != NONE && p->pulse[t->host].used ? &p->hot[t->host] : nullptr;
+}
+
+static uint32_t least_cpus_milli(const struct policy *p, const struct task *t)
+{
+	const struct hot *host = host_of(p, t);
+
+	return host ? MIN(host->cpus_milli, p->self.cpus_milli) : p->self.cpus_milli;
+}
+
+static uint64_t period_ns(const struct policy *p, const struct task *t)
+{
+	return clock_time(PERIOD_NS, least_cpus_milli(p, t));
 }
 
 static int64_t stake_us(const struct policy *p, const struct task *t)
@@ -54,7 +65,7 @@ void stay_begin(struct policy *p, struct task *t)
 static uint64_t home_work_us(const struct policy *p, uint64_t wall_us, uint64_t calls_us, uint64_t lost_us,
 			     uint64_t bytes)
 {
-	uint64_t crowd_milli = MAX(launch_load(p) * 1000 / p->self.cpus_milli, 1000);
+	uint64_t crowd_milli = MAX(launch_load(p) * 1000 / MAX(p->self.cpus_milli, 1000), 1000);
 	uint64_t share_us = wall_us * 1000 / MAX((launch_load(p) + 1000) * 1000 / p->self.cpus_milli, 1000);
 
 	return MIN(MAX(calls_us, lost_us * 1000 / crowd_milli) + carry_price_us(p, bytes) / 2, share_us);
@@ -71,7 +82,7 @@ static void judge_period(struct policy *p, struct task *t)
 	uint64_t bytes = now.carried_bytes - MIN(was->carried_bytes, now.carried_bytes);
 	uint64_t calls_us = (now.calls - MIN(was->calls, now.calls)) * call_price_us(p, host);
 	uint64_t lost_us = MAX(calls_us, now.lost_us - MIN(was->lost_us, now.lost_us));
-	bool only_waits = (cpu_us + lost_us) * 100 < wall_us * p->par.idle_percent;
+	bool only_waits = clock_time(cpu_us + lost_us, least_cpus_milli(p, t)) * 100 < wall_us * p->par.idle_percent;
 	uint64_t work_us = home_work_us(p, wall_us, calls_us, lost_us, bytes);
 	uint64_t idle_us = MIN((now.idle_us - was->idle_us) / MAX(p->plan.away, 1), cpu_us + lost_us);
 	int64_t useful_us = (int64_t)(host ? cpu_us * (host->speed * 1000ULL / p->self.speed) / 1000 : cpu_us);
@@ -87,7 +98,6 @@ static void judge_period(struct policy *p, struct task *t)
 	s->gain_us += s->last_gain_us;
 	s->best_gain_us += useful_us - (int64_t)work_us;
 	s->loss_milli = (uint32_t)MIN(lost_us * 1000 / MAX(cpu_us, 1000), SLOW_MAX);
-	s->has_slow_trips = calls_us && lost_us > SLOW_TRIP_FACTOR * calls_us;
 	s->bad_periods = -s->last_gain_us * 100 > (int64_t)(cpu_us * p->par.min_gain_percent) ? s->bad_periods + 1 : 0;
 	s->stream_bytes = MIN(stream_bytes, s->last_stream_bytes);
 	s->last_stream_bytes = stream_bytes;
@@ -97,7 +107,7 @@ static void judge_period(struct policy *p, struct task *t)
 /* Between two reports of its host, the shepherd knows of further calls but of no further CPU time. */
 void stay_update(struct policy *p, struct task *t)
 {
-	if (p->now >= t->stay.judged.ns + PERIOD_NS && t->last.cpu_us > t->stay.judged.cpu_us)
+	if (p->now >= t->stay.judged.ns + period_ns(p, t) && t->last.cpu_us > t->stay.judged.cpu_us)
 		judge_period(p, t);
 }
 
@@ -118,8 +128,6 @@ static void charge_job(struct policy *p, struct job *j, const struct stay *s, bo
 {
 	if (s->gain_us < 0 && !has_only_ended_early && !j->first_failure_ns)
 		j->first_failure_ns = p->now;
-	if (s->gain_us < 0 && !has_only_ended_early)
-		j->has_slow_trips = s->has_slow_trips;
 	if (s->gain_us >= 0 || s->since_ns >= j->first_failure_ns)
 		j->balance_us += s->gain_us;
 	else
@@ -193,13 +201,13 @@ int64_t stay_open_us(const struct policy *p, const struct task *t, const struct 
 }
 
 /* A guest comes home when it touches memory that it shares for writing. And a task that has failed may have got past
- * the cause, but its siblings have yet to meet it. Slow trips are no phase that it could get past. */
+ * the cause, but its siblings have yet to meet it. */
 static bool is_likely_to_fail(const struct policy *p, const struct task *t, const struct job *j)
 {
 	const struct program *siblings = program_find(p, t->last.keys[POLICY_KEYS - 1]);
 	bool sibling_has_failed = j->first_failure_ns && siblings && siblings->known.hold_us && !t->has_failed;
 
-	return t->shares_memory || j->has_slow_trips || sibling_has_failed;
+	return t->shares_memory || sibling_has_failed;
 }
 
 /* A job's first experiment may consist of several moves, which together risk one second of home's processors. */
@@ -244,7 +252,7 @@ static bool undoing_pays(const struct policy *p, const struct task *t)
 {
 	const struct stay *s = &t->stay;
 	bool has_been_long_enough = s->is_chosen || p->now >= s->since_ns + p->par.residence_ms * MS;
-	uint64_t periods = task_remaining_us(p, t) / (MAX(t->last.cpu_milli, 1) * PERIOD_NS / MS) + 1;
+	uint64_t periods = task_remaining_us(p, t) / (MAX(t->last.cpu_milli, 1) * period_ns(p, t) / MS) + 1;
 
 	if (s->is_fixed || s->bad_periods < BAD_PERIODS || !has_been_long_enough || !task_is_free(p, t))
 		return false;

@@ -218,7 +218,7 @@ static void measure_demand(struct policy *p, struct task *t, const struct policy
 /* The average has the time constant of a move, and starts again when a task wakes up. */
 static void measure_service(struct policy *p, struct task *t, uint64_t used_us)
 {
-	uint64_t wall_us = (p->now - t->seen_ns) / 1000, past_us = t->served_milli ? move_price_us(p) : 0;
+	uint64_t wall_us = (p->now - t->seen_ns) / 1000, past_us = t->served_milli ? move_time_ns(p) / 1000 : 0;
 
 	if (!t->demand_milli)
 		t->served_milli = 0;

@@ -414,14 +414,19 @@ void cluster_run(struct cluster *c, unsigned ms)
 	}
 }
 
-struct cluster *cluster_pair(void)
+struct cluster *cluster_pair_of(uint32_t cpus_milli)
 {
 	struct cluster *c = cluster_new();
 
-	(void)cluster_node(c, 1000, 10000);
-	(void)cluster_node(c, 1000, 10000);
+	(void)cluster_node(c, cpus_milli, 10000);
+	(void)cluster_node(c, cpus_milli, 10000);
 	cluster_start(c);
 	return c;
+}
+
+struct cluster *cluster_pair(void)
+{
+	return cluster_pair_of(1000);
 }
 
 bool cluster_has_reason(struct cluster *c, unsigned proc, unsigned why, const char *node)

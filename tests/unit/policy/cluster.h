@@ -51,6 +51,7 @@ struct cluster {
 
 struct cluster *cluster_new(void); /* no nodes yet */
 struct cluster *cluster_pair(void); /* two equal nodes of one CPU that run already */
+struct cluster *cluster_pair_of(uint32_t cpus_milli);
 void cluster_free(struct cluster *c);
 /* Adds a node; name "n<index>". Returns its index. Changes to node[i].config count until cluster_start(). */
 unsigned cluster_node(struct cluster *c, uint32_t cpus_milli, uint32_t speed);

@@ -1,4 +1,4 @@
-foreach name : ['balance', 'calls', 'economic', 'exchange', 'formulas', 'gossip', 'host_memory', 'liars', 'loading', 'members', 'memory', 'placement', 'prices', 'queue', 'robust', 'rules']
+foreach name : ['balance', 'calls', 'economic', 'exchange', 'formulas', 'gossip', 'host_memory', 'liars', 'loading', 'members', 'memory', 'placement', 'prices', 'queue', 'robust', 'rules', 'stays']
   test('policy-' + name,
     executable('test-policy-' + name, 'test_' + name + '.c', 'cluster.c', 'net.c', include_directories : src_inc,
       dependencies : [policy_dep, cmocka_dep, meson.get_compiler('c').find_library('m')]),

@@ -100,9 +100,8 @@ static void a_call_bound_guest_returns_to_a_busy_home(void **state)
 }
 
 /* Its first stay, if it makes so many calls there. */
-static uint64_t stay_ms(uint32_t calls, uint64_t rss, uint32_t flags)
+static uint64_t stay_on_ms(struct cluster *c, uint32_t calls, uint64_t rss, uint32_t flags)
 {
-	struct cluster *c = cluster_pair();
 	unsigned stays = cluster_proc(c, 0);
 	struct sim_proc *goes = &c->proc[cluster_proc(c, 0)];
 	uint64_t ms = 0;
@@ -118,6 +117,38 @@ static uint64_t stay_ms(uint32_t calls, uint64_t rss, uint32_t flags)
 		cluster_run(c, 100);
 	cluster_free(c);
 	return ms;
+}
+
+static uint64_t stay_ms(uint32_t calls, uint64_t rss, uint32_t flags)
+{
+	return stay_on_ms(cluster_pair(), calls, rss, flags);
+}
+
+static void a_guest_gets_as_much_processor_time_for_its_start_under_a_quota(void **state)
+{
+	assert_in_range(stay_on_ms(cluster_pair_of(250), 5000, MIB, POLICY_PROC_CHOSEN), 2000, 3000);
+}
+
+static uint32_t wait_factor(uint32_t cpus_milli, unsigned processes_at_home)
+{
+	struct cluster *c = cluster_pair_of(cpus_milli);
+	uint32_t factor;
+
+	while (processes_at_home--)
+		c->proc[cluster_proc(c, 0)].flags = 0;
+	cluster_run(c, 5000);
+	factor = policy_wait_factor(c->node[1].policy, "n0");
+	cluster_free(c);
+	return factor;
+}
+
+static void waits_for_a_crowded_or_throttled_node_are_no_cost_of_calls(void **state)
+{
+	assert_int_equal(wait_factor(1000, 1), 1);
+	assert_int_equal(wait_factor(1000, 4), 3);
+	assert_int_equal(wait_factor(4000, 4), 1);
+	assert_int_equal(wait_factor(250, 1), 4);
+	assert_int_equal(wait_factor(250, 4), 12);
 }
 
 static void a_guest_that_loses_need_not_stay_its_time(void **state)
@@ -206,6 +237,8 @@ int main(void)
 	    cmocka_unit_test(a_process_is_treated_as_its_user_says),
 	    cmocka_unit_test(slow_calls_count_for_more),
 	    cmocka_unit_test(a_call_bound_guest_returns_to_a_busy_home),
+	    cmocka_unit_test(a_guest_gets_as_much_processor_time_for_its_start_under_a_quota),
+	    cmocka_unit_test(waits_for_a_crowded_or_throttled_node_are_no_cost_of_calls),
 	    cmocka_unit_test(a_guest_that_loses_need_not_stay_its_time),
 	    cmocka_unit_test(a_later_stay_that_loses_is_no_longer_than_the_first),
 	    cmocka_unit_test(a_guest_that_begins_to_call_goes_home_soon),

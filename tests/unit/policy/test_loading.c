@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Two workers share home's one processor. They stay while they load modules, and then one leaves if
- * its calls allow that. */
+/* Two workers share home's one processor. They stay while they load modules, and then one leaves. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
-#include <string.h>
 #include <cmocka.h>
 #include "cluster.h"
 
@@ -79,45 +77,11 @@ static void a_slow_machine_reads_fewer_modules_in_a_second(void **state)
 	cluster_free(s.cluster);
 }
 
-static void report(struct story *s, unsigned after_ms, const char *host)
-{
-	cluster_run(s->cluster, after_ms);
-	strcpy(s->worker.host, host);
-	cluster_event(s->cluster, 0, &(struct policy_event){.type = POLICY_EV_TASK, .task = s->worker});
-}
-
-/* A worker comes back from a failed stay with 100 calls. Returns whether it leaves again within four seconds. */
-static bool tries_again(uint64_t lost_us)
-{
-	struct story s = start(POLICY_SPEED_STANDARD, false);
-	bool leaves;
-
-	s.worker.pid = 2;
-	s.worker.arrival = POLICY_ARRIVED_FOR_SPEED;
-	report(&s, 0, "");
-	report(&s, 10, "n1");
-	s.worker.cpu_us += 100'000;
-	s.worker.calls = 100;
-	s.worker.lost_us = lost_us;
-	report(&s, 1000, "n1");
-	report(&s, 10, "");
-	leaves = a_worker_leaves(&s, (struct phase){.steps = 200});
-	cluster_free(s.cluster);
-	return leaves;
-}
-
-static void a_job_with_slow_trips_pays_for_its_first_experiment(void **state)
-{
-	assert_true(tries_again(90'000));
-	assert_false(tries_again(900'000));
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(late_modules_add_little_memory),
 	    cmocka_unit_test(a_slow_machine_reads_fewer_modules_in_a_second),
-	    cmocka_unit_test(a_job_with_slow_trips_pays_for_its_first_experiment),
 	};
 
 	return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -65,12 +65,7 @@ static void a_stream_needs_a_link_that_carries_it(void **state)
 
 static void a_node_under_a_quota_drives_its_link_only_while_it_runs(void **state)
 {
-	struct cluster *c = cluster_new();
-
-	(void)cluster_node(c, 250, 10000);
-	(void)cluster_node(c, 250, 10000);
-	cluster_start(c);
-	check_stream(c);
+	check_stream(cluster_pair_of(250));
 }
 
 static void a_large_worker_leaves_with_the_small_ones(void **state)
