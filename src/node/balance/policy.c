@@ -428,21 +428,11 @@ static uint32_t guest_demands(struct node *n)
 	return spinning;
 }
 
-static uint64_t programs_per_cpu(const struct policy_node *node)
-{
-	return policy_programs(node->export_milli, node->cpus_milli, node->speed) / MAX(node->cpus_milli, 1000);
-}
-
 void policy_tell_crowding(struct helper *h)
 {
 	struct node *n = h->node;
-	uint64_t most = programs_per_cpu(policy_self(n->policy));
-	struct wire_helper_crowding m;
-	struct policy_node_view home;
+	struct wire_helper_crowding m = {.others = policy_wait_factor(n->policy, h->home)};
 
-	if (policy_node_find(n->policy, h->home, &home))
-		most = MAX(most, programs_per_cpu(home.node));
-	m.others = most > 1 ? (uint32_t)MIN(most - 1, UINT32_MAX) : 1;
 	if (m.others != h->crowding && helper_send(h, NODE_FRAME(n, helper_crowding, &m), -1) == 0)
 		h->crowding = m.others;
 }
