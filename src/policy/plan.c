@@ -29,7 +29,7 @@ int64_t policy_next_sample(const struct policy *p, unsigned *cursor, bool *ret_c
 	while (*cursor < p->plan.tasks.high) {
 		const struct task *t = &p->plan.task[(*cursor)++];
 
-		*ret_count_calls = t->is_to_be_counted;
+		*ret_count_calls = t->used && task_count_is_due(p, t, MAX(p->now, p->plan.deadline_ns));
 		if (t->used && task_is_home(t) && (t->is_to_be_polled || t->seen_ns >= p->plan.planned_ns))
 			return t->last.pid;
 	}

@@ -245,6 +245,7 @@ struct job *task_job(const struct policy *p, const struct task *t); /* nullptr: 
 bool task_is_home(const struct task *t);
 bool task_is_free(const struct policy *p, const struct task *t); /* Nothing forbids a move of it. */
 uint64_t task_age_us(const struct task *t); /* CPU time of its present program */
+bool task_count_is_due(const struct policy *p, const struct task *t, uint64_t ns);
 uint64_t task_remaining_us(const struct policy *p, const struct task *t);
 struct policy_io io_since(const struct policy_io *before, const struct policy_io *now);
 bool task_fits_at_home(const struct policy *p, const struct task *t); /* with the size that it is expected to reach */
@@ -264,6 +265,7 @@ void task_shun(struct policy *p, struct task *t, uint32_t slot, uint64_t ns);
 void stay_begin(struct policy *p, struct task *t);
 void stay_update(struct policy *p, struct task *t);
 void stay_end(struct policy *p, struct task *t, bool returned);
+void stay_not_begun(struct policy *p, const struct task *t);
 int64_t stay_open_us(const struct policy *p, const struct task *t, const struct job *j); /* its part of open_us */
 void stays_learn_program(struct policy *p, const struct task *t); /* Its program ends. */
 enum policy_why stays_check(const struct policy *p,

@@ -12,9 +12,8 @@
  */
 #include "internal.h"
 
-constexpr unsigned REGRET_PERCENT = 3;
-constexpr unsigned RETRY_MOVES =
-    4; /* After a failure, an experiment that costs only so many small moves needs no budget. */
+constexpr unsigned REGRET_PERCENT = 2; /* Polls and samples may take as much again. */
+constexpr unsigned RETRY_MOVES = 4; /* A second experiment that costs only so many small moves needs no budget. */
 constexpr unsigned HOLD_FACTOR = 100; /* A task never waits longer than so many times its loss for another try. */
 constexpr unsigned BAD_PERIODS = 2; /* in a row, after which a stay is undone */
 constexpr uint64_t PERIOD_NS = 900 * MS; /* of a whole processor; a host reports about once a second */
@@ -158,6 +157,15 @@ void stay_end(struct policy *p, struct task *t, bool returned)
 		teach_hold(p, t);
 }
 
+/* A task that turns out unable to move has been stopped and examined in vain. */
+void stay_not_begun(struct policy *p, const struct task *t)
+{
+	struct job *j = task_job(p, t);
+
+	if (j)
+		j->balance_us -= (int64_t)move_price_us(p);
+}
+
 /* Each run without a failure shortens the program's hold by an eighth, so that a wrong lesson does not last. */
 void stays_learn_program(struct policy *p, const struct task *t)
 {
@@ -220,7 +228,7 @@ static bool can_afford_move(const struct policy *p, const struct task *t, const 
 	if (is_likely_to_fail(p, t, j))
 		return budget_us - j->forgiven_us >= stake_us(p, t);
 	if (j->first_failure_ns)
-		return budget_us >= 0 && budget_us + credit_us >= stake_us(p, t);
+		return budget_us >= 0 && budget_us + (j->balance_us < 0 ? 0 : credit_us) >= stake_us(p, t);
 	if (j->open_us >= 0)
 		return budget_us + credit_us >= 0;
 	return budget_us + p->self.cpus_milli * 1000LL >= stake_us(p, t);

@@ -176,15 +176,31 @@ static bool loads_modules(const struct policy *p, const struct task *t, const st
 	return (!has_input || keeps_data) && 2 * lookups_us >= standard_us && task_age_us(t) < setup_us(p);
 }
 
-/* A count covers a quarter of the program's age, so that a pause between two modules does not end the loading.
- * The first count of a task that has been computing for a while stands for its whole life. */
+/* A count covers a quarter of the program's age, so that a pause between two modules does not end the loading. */
+static bool ends_count(const struct policy *p, const struct task *t, uint64_t cpu_us)
+{
+	uint64_t price_us = move_price_us(p), age_us = increase(t->program_us, cpu_us);
+
+	return !t->counted_us ||
+	       increase(t->counted_us, cpu_us) >= MAX(MIN(age_us / 4, 4 * price_us), price_us / 16 + 1);
+}
+
+/* A count costs as much as a poll, so none is asked for while the task cannot have computed enough. */
+bool task_count_is_due(const struct policy *p, const struct task *t, uint64_t ns)
+{
+	uint64_t most_milli = MIN(MAX(t->demand_milli, 1000), p->self.cpus_milli);
+
+	return t->is_to_be_counted &&
+	       ends_count(p, t, t->last.cpu_us + increase(t->seen_ns, ns) / 1000 * most_milli / 1000);
+}
+
+/* The first count of a task that has been computing for a while stands for its whole life. */
 static void count_calls(struct policy *p, struct task *t, const struct policy_task *e)
 {
 	uint64_t cpu_us = increase(t->counted_us, e->cpu_us), price_us = move_price_us(p);
-	uint64_t least_us = MAX(MIN(task_age_us(t) / 4, 4 * price_us), price_us / 16 + 1);
 	struct policy_io io = io_since(&t->last.io, &e->io);
 
-	if (t->counted_us && cpu_us < least_us)
+	if (!ends_count(p, t, e->cpu_us))
 		return;
 	if (t->counted_us || (!t->program_us && !t->stay.since_ns && cpu_us >= 4 * price_us)) {
 		t->trips = policy_trips(&p->par, &io) * 1'000'000 / cpu_us;
@@ -468,6 +484,8 @@ int task_move_done(struct policy *p, const struct policy_move *m)
 	/* A host that a task has not reached in time is no reason to delay the task. */
 	if (!m->ok && (t->order_slot == NONE || !(m->target_fault || m->is_transient)))
 		t->not_before_ns = p->now + p->par.backoff_ms * MS;
+	if (!m->ok && is_launch && !m->target_fault && !m->is_transient)
+		stay_not_begun(p, t);
 	t->refusals = m->ok ? 0 : t->refusals + 1;
 	if (!m->ok) {
 		t->relieves = 0;

@@ -121,6 +121,35 @@ static void a_short_peak_lasts_longer_under_a_quota(void **state)
 	assert_in_range(ms_until_large_task_leaves(QUARTER), 4 * 410, 4 * 450);
 }
 
+/* The moves there and back cost 110 ms, which is 2 % of 5.5 s. */
+static void only_the_second_experiment_gets_credit(void **state)
+{
+	struct story s = start(WHOLE, MIB, 100'000);
+
+	for (unsigned i = 0; i < 2; i++) {
+		assert_in_range(ms_until_order(&s), 1, 1000);
+		end_move(&s, true);
+		cluster_run(s.cluster, STEP_MS);
+		arrive(&s, "", POLICY_ARRIVED_FOR_CALL);
+	}
+	assert_in_range(ms_until_order(&s), 9000, 11000);
+	cluster_free(s.cluster);
+}
+
+/* Each task of a long series turns out to be confined. A move costs 50 ms, so 2 % of a minute pay for 24. */
+static void moves_that_fail_at_home_use_up_the_budget(void **state)
+{
+	struct story s = start(WHOLE, MIB, 100'000);
+	unsigned tries = 0;
+
+	for (unsigned ms = ms_until_order(&s); ms < 60'000; ms += ms_until_order(&s), tries++) {
+		end_move(&s, false);
+		tell(&s, (struct policy_event){.type = POLICY_EV_PROCESS_GONE, .id.pid = 2});
+	}
+	assert_in_range(tries, 24, 30);
+	cluster_free(s.cluster);
+}
+
 struct requests {
 	unsigned polls, counts;
 };
@@ -154,6 +183,13 @@ static struct requests requests_within(uint32_t cpus_milli, uint64_t ms)
 	return asked;
 }
 
+static void calls_are_counted_only_when_the_count_will_be_used(void **state)
+{
+	struct requests asked = requests_within(WHOLE, 700);
+
+	assert_in_range(asked.counts, 5, asked.polls / 3);
+}
+
 static void polls_take_the_same_share_of_a_quota(void **state)
 {
 	assert_int_equal(requests_within(QUARTER, 4 * 400).polls, requests_within(WHOLE, 400).polls);
@@ -164,6 +200,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_stay_is_judged_after_the_same_processor_time_under_a_quota),
 	    cmocka_unit_test(a_short_peak_lasts_longer_under_a_quota),
+	    cmocka_unit_test(only_the_second_experiment_gets_credit),
+	    cmocka_unit_test(moves_that_fail_at_home_use_up_the_budget),
+	    cmocka_unit_test(calls_are_counted_only_when_the_count_will_be_used),
 	    cmocka_unit_test(polls_take_the_same_share_of_a_quota),
 	};
 
