@@ -44,7 +44,6 @@ struct stay {
 	int64_t best_gain_us; /* the same if home had had other work all the time */
 	int64_t last_gain_us; /* in the last period */
 	uint32_t loss_milli; /* in that period, for each unit of CPU time */
-	bool has_slow_trips; /* The calls of that period have cost many times their price. */
 	unsigned bad_periods; /* in a row */
 	uint64_t stream_bytes; /* carried in a second of CPU time: the lower of the last two periods */
 	uint64_t last_stream_bytes;
@@ -140,7 +139,6 @@ struct job {
 	uint32_t earlier, later, next_of_user;
 	int64_t upstream, downstream; /* the jobs at the other ends of its pipes, or 0 */
 	bool is_stopped, is_paused, is_awaited, is_blocked;
-	bool has_slow_trips; /* on the last stay that has failed */
 	bool lends_memory; /* to a job that it has started, or to a later stage of its pipeline */
 	uint64_t lent_at_bytes; /* its size when another job borrowed its unused memory; 0: it has lent none */
 	enum policy_why why;
@@ -247,6 +245,7 @@ struct job *task_job(const struct policy *p, const struct task *t); /* nullptr: 
 bool task_is_home(const struct task *t);
 bool task_is_free(const struct policy *p, const struct task *t); /* Nothing forbids a move of it. */
 uint64_t task_age_us(const struct task *t); /* CPU time of its present program */
+bool task_count_is_due(const struct policy *p, const struct task *t, uint64_t ns);
 uint64_t task_remaining_us(const struct policy *p, const struct task *t);
 struct policy_io io_since(const struct policy_io *before, const struct policy_io *now);
 bool task_fits_at_home(const struct policy *p, const struct task *t); /* with the size that it is expected to reach */
@@ -266,6 +265,7 @@ void task_shun(struct policy *p, struct task *t, uint32_t slot, uint64_t ns);
 void stay_begin(struct policy *p, struct task *t);
 void stay_update(struct policy *p, struct task *t);
 void stay_end(struct policy *p, struct task *t, bool returned);
+void stay_not_begun(struct policy *p, const struct task *t);
 int64_t stay_open_us(const struct policy *p, const struct task *t, const struct job *j); /* its part of open_us */
 void stays_learn_program(struct policy *p, const struct task *t); /* Its program ends. */
 enum policy_why stays_check(const struct policy *p,
