@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/capability.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -17,9 +16,9 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "../base/capabilities.h"
 #include "../base/file.h"
 #include "../base/sock.h"
 #include "../wire/reasons.h"
@@ -192,10 +191,8 @@ static void close_all_but(int a, int b, int c)
 /* The executor knows the keeper by this process. */
 [[noreturn]] static void stand_in(pid_t init)
 {
-	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
-
 	(void)close_range(3, ~0U, 0);
-	(void)syscall(SYS_capset, &head, (struct __user_cap_data_struct[2]){});
+	(void)capabilities_drop();
 	(void)prctl(PR_SET_NAME, INIT_NAME);
 	(void)waitpid(init, nullptr, 0);
 	_exit(0);

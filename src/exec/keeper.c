@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/capability.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,6 +20,7 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
+#include "../base/capabilities.h"
 #include "../base/clock.h"
 #include "../base/file.h"
 #include "../base/readers.h"
@@ -634,10 +634,7 @@ static void forget_loss()
 
 static void drop_capabilities(void)
 {
-	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
-	const struct __user_cap_data_struct none[2] = {};
-
-	if (geteuid() != 0 && syscall(SYS_capset, &head, none) < 0)
+	if (geteuid() != 0 && capabilities_drop() < 0)
 		_exit(1);
 }
 

@@ -7,7 +7,6 @@
 #include "serving.h"
 
 #include <errno.h>
-#include <linux/capability.h>
 #include <linux/sched.h>
 #include <poll.h>
 #include <signal.h>
@@ -19,6 +18,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "../base/capabilities.h"
 
 struct served_placeholder {
 	struct serve *serve;
@@ -32,11 +32,10 @@ struct served_placeholder {
 
 [[noreturn]] static void report_signals(int signals, int socket)
 {
-	struct __user_cap_header_struct head = {.version = _LINUX_CAPABILITY_VERSION_3};
 	struct pollfd p[] = {{.fd = signals, .events = POLLIN}, {.fd = socket}};
 	struct signalfd_siginfo info;
 
-	if (syscall(SYS_capset, &head, (struct __user_cap_data_struct[2]){}) < 0)
+	if (capabilities_drop() < 0)
 		abort();
 	(void)prctl(PR_SET_NAME, "godwit-remote");
 	while (!p[1].revents) {

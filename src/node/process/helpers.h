@@ -94,7 +94,7 @@ struct helper {
 	bool waits_known;
 	bool metered; /* A shepherd's counts so far are in the metrics. */
 	uint64_t metered_data, metered_other, metered_home;
-	uint64_t silent_since_ns; /* A shepherd's link has been silent since then; 0: it is not. */
+	uint64_t silent_since_ns; /* when a shepherd's link fell silent, or 0 while it answers */
 	uint64_t figures_ns, figures_cpu_us, figures_calls;
 	struct helper_count *counts;
 	size_t n_counts;
